@@ -45,6 +45,17 @@ public sealed class SeedTests
         Assert.True(summary.Succeeded + summary.Committed > WithTransactions * 25, $"only {summary.Succeeded} operations and {summary.Committed} transactions succeeded");
     }
 
+    /// <summary>A run ends only when every range is on the nodes that the last change wanted.</summary>
+    [Fact]
+    public void No_seed_with_joins_and_drains_breaks_a_promise()
+    {
+        var violations = new List<string>();
+        var summary = Seeds.Run(1, WithTransactions, new RunOptions { Moves = true, Script = Script.None }, keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Assert.True(summary.Moves > WithTransactions * 2, $"only {summary.Moves} steps of moves");
+    }
+
     /// <summary>The client was told that it has no effect, and its range was split before its coordinator went on.</summary>
     [Fact]
     public void No_transaction_that_was_given_up_commits()

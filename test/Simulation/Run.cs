@@ -21,9 +21,10 @@ namespace GrainDb.Simulation;
 /// <param name="Committed">Those that committed.</param>
 /// <param name="Epochs">Leaders that there were.</param>
 /// <param name="Splits">Ranges that were split.</param>
+/// <param name="Moves">Steps that ranges began in order to follow nodes that joined or were drained.</param>
 /// <param name="Events">Steps of the simulation.</param>
 internal sealed record RunResult(
-    int Seed, IReadOnlyList<string> Violations, int Operations, int Succeeded, int Transactions, int Committed, int Epochs, int Splits, long Events);
+    int Seed, IReadOnlyList<string> Violations, int Operations, int Succeeded, int Transactions, int Committed, int Epochs, int Splits, int Moves, long Events);
 
 /// <summary>
 /// One run: clients work while things break; then everything is mended, and the cluster has to come to rest with one leader and equal replicas; then
@@ -48,6 +49,7 @@ internal static class Run
         var troubles = new Troublemaker(cluster);
         _ = new ScriptRunner(cluster);
         cluster.Splitter = new Splitter(cluster, troubles);
+        cluster.Rebalancer = new Rebalancer(cluster, troubles);
         world.RunUntil(() => false, profile.Duration);
         troubles.Mend();
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
@@ -67,7 +69,7 @@ internal static class Run
         if (violations.Count == 0)
             Judge(cluster, feeds, violations);
         return new RunResult(seed, violations, cluster.History.Snapshot().Count, clients.Sum(client => client.Succeeded), cluster.Recorder.Finished.Count,
-            buyers.Sum(buyer => buyer.Succeeded), cluster.Ranges.Sum(range => range.Checks.Epochs), cluster.Catalog.Splits, world.Events);
+            buyers.Sum(buyer => buyer.Succeeded), cluster.Ranges.Sum(range => range.Checks.Epochs), cluster.Catalog.Splits, cluster.Rebalancer.Steps, world.Events);
     }
 
     /// <summary>
@@ -83,7 +85,8 @@ internal static class Run
         if (range.Director.Serving is not { Configuration: { IsJoint: false } configuration, LostVoters: [] } leader)
             return null;
         var applied = leader.Replica.AppliedLsn;
-        return applied == leader.Replica.Log.LastLsn
+        return range.Director.HasArrived
+            && applied == leader.Replica.Log.LastLsn
             && configuration.Voters.All(voter => cluster.Node(voter.Node).Find(voter.Id) is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } } replica
                 && replica.Replica.AppliedLsn == applied)
             ? leader
@@ -135,7 +138,7 @@ internal static class Run
             var serving = range.Director.Serving;
             text.Append(
                 $"\n  range {range.Descriptor.Id} of generation {range.Descriptor.Generation}: serving {serving?.Candidate.Node ?? "nobody"}, "
-                + $"{serving?.Configuration}, lost {serving?.LostVoters.Count}");
+                + $"{serving?.Configuration}, lost {serving?.LostVoters.Count}, wanted on {string.Join(", ", range.Director.Target ?? ["any"])}");
             foreach (var node in cluster.Nodes)
             {
                 text.Append($"\n    {node.Name} {(node.IsUp ? "up" : "down")}, {node.LeadersOf(range).Count} leaders");

@@ -16,6 +16,12 @@ internal sealed record RunOptions
     /// <summary>Whether ranges are split; null for in some runs. Not in runs that follow a course.</summary>
     public bool? Splits { get; init; }
 
+    /// <summary>Whether nodes join and are drained; null for in some runs. Not in runs that follow a course.</summary>
+    public bool? Moves { get; init; }
+
+    /// <summary>Whether nodes join and are drained in a run.</summary>
+    public bool WantsMoves(Random random) => Moves ?? random.Next(3) == 0;
+
     /// <summary>Whether ranges are split in a run.</summary>
     public bool WantsSplits(Random random) => Splits ?? random.Next(3) == 0;
 

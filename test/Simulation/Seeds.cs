@@ -21,6 +21,8 @@ internal sealed class SeedsSummary
 
     public long Splits { get; set; }
 
+    public long Moves { get; set; }
+
     public long Events { get; set; }
 }
 
@@ -49,6 +51,7 @@ internal static class Seeds
                 summary.Committed += result.Committed;
                 summary.Epochs += result.Epochs;
                 summary.Splits += result.Splits;
+                summary.Moves += result.Moves;
                 summary.Events += result.Events;
                 if (result.Violations.Count == 0)
                     return;

@@ -1,11 +1,12 @@
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Topology;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
 /// Places leaders as Orleans does: somewhere, on what it believes to be alive, again when it believes that there is none, and sometimes twice.
-/// Replaces voters that are lost. It never decides anything that safety depends on.
+/// Replaces voters that are lost, and moves the range to its target. It never decides anything that safety depends on.
 /// </summary>
 internal sealed class Director
 {
@@ -36,6 +37,12 @@ internal sealed class Director
     /// <summary>Where requests go first.</summary>
     public SimulatedNode? Placed { get; private set; }
 
+    /// <summary>The nodes that should hold the range; null while any may.</summary>
+    public IReadOnlyList<string>? Target { get; set; }
+
+    /// <summary>Whether the range is led, and is where it should be.</summary>
+    public bool HasArrived => Serving is { } leader && (Target is null || leader.Configuration.Voters.Select(voter => voter.Node).ToHashSet().SetEquals(Target));
+
     /// <summary>The leader that serves, as somebody who sees everything would say; null when none or several do.</summary>
     public RangeLeader? Serving
     {
@@ -64,7 +71,7 @@ internal sealed class Director
     }
 
     /// <summary>Asks a leader to stop, and places another when it did.</summary>
-    public void Transfer()
+    public void Transfer(string? to = null)
     {
         var from = Placed;
         if (from is not { IsUp: true })
@@ -73,7 +80,7 @@ internal sealed class Director
         from.Process!.Start(async () =>
         {
             await from.StopLeadingAsync(_range);
-            _cluster.World.Schedule(TimeSpan.Zero, owner: null, () => Place());
+            _cluster.World.Schedule(TimeSpan.Zero, owner: null, () => Place(to));
         });
     }
 
@@ -96,9 +103,7 @@ internal sealed class Director
         var target = spare.Count > 0 ? spare[_random.Next(spare.Count)] : lost is null ? null : _cluster.Node(leaving.Node);
         if (target is not { IsUp: true })
             return null;
-        var coming = new ReplicaDescriptor(target.Name, _cluster.NewId());
-        target.Plan(_range, coming.Id, RangeConfiguration.Unknown);
-        Change(leader, [.. voters.Where(voter => voter != leaving), coming]);
+        Change(leader, [.. voters.Where(voter => voter != leaving), NewReplica(target)]);
         return [leader.Candidate.Node, target.Name];
     }
 
@@ -150,6 +155,30 @@ internal sealed class Director
             FinishChange();
         else if (Serving is { LostVoters: [var lost, ..] })
             Replace(lost.Id);
+        else if (Target is { } target && !_isChanging && !HasArrived && Serving is { } leader)
+            MoveOn(leader, target);
+    }
+
+    /// <summary>Makes the next step that <see cref="VoterSteps"/> wants. A leader that should leave hands the range to a voter that stays.</summary>
+    private void MoveOn(RangeLeader leader, IReadOnlyList<string> target)
+    {
+        var voters = leader.Configuration.Voters.ToDictionary(voter => voter.Node);
+        if (VoterSteps.Next([.. voters.Keys], leader.Candidate.Node, target, name => _cluster.Node(name).IsUp, CanTakeOver) is { } wanted)
+            Change(leader, [.. wanted.Select(name => voters.GetValueOrDefault(name) ?? NewReplica(_cluster.Node(name)))]);
+        else if (!target.Contains(leader.Candidate.Node) && Placed?.Name == leader.Candidate.Node && target.FirstOrDefault(CanTakeOver) is { } next)
+            Transfer(next);
+        else
+            return;
+        _cluster.Rebalancer!.OnStep(this);
+
+        bool CanTakeOver(string name) => _cluster.Node(name).IsUp && voters.TryGetValue(name, out var voter) && leader.IsCaughtUp(voter.Id);
+    }
+
+    private ReplicaDescriptor NewReplica(SimulatedNode node)
+    {
+        var coming = new ReplicaDescriptor(node.Name, _cluster.NewId());
+        node.Plan(_range, coming.Id, RangeConfiguration.Unknown);
+        return coming;
     }
 
     /// <summary>Most of the other replicas have not heard of a leader for long.</summary>

@@ -70,6 +70,9 @@ internal sealed record Profile
 
     public bool HasSplits => SplitInterval > TimeSpan.Zero;
 
+    /// <summary>Average time between two joins, drains or changes of weight; zero for none.</summary>
+    public TimeSpan MoveInterval { get; init; }
+
     /// <summary>A course of events instead of chance.</summary>
     public Script Script { get; init; }
 
@@ -159,7 +162,11 @@ internal sealed record Profile
         };
         if (options.WantsTransactions(random))
             profile = WithTransactions(profile, random);
-        return options.WantsSplits(random) ? WithSplits(profile, random) : profile;
+        if (options.WantsSplits(random))
+            profile = WithSplits(profile, random);
+        return options.WantsMoves(random)
+            ? profile with { Nodes = Math.Max(profile.Nodes, voters + 1 + random.Next(2)), MoveInterval = TimeSpan.FromMilliseconds(300 + random.Next(1500)) }
+            : profile;
     }
 
     /// <summary>

@@ -60,6 +60,9 @@ internal sealed class SimulatedCluster
     /// <summary>Has ranges split; null until the run begins.</summary>
     public Splitter? Splitter { get; set; }
 
+    /// <summary>Lets nodes join and leave; null until the run begins.</summary>
+    public Rebalancer? Rebalancer { get; set; }
+
     /// <summary>Ranges that hold keys now.</summary>
     public IReadOnlyList<SimulatedRange> Ranges => Catalog.Ranges;
 

@@ -16,8 +16,8 @@ namespace GrainDb.Simulation.CommandLine;
 internal static class Commands
 {
     private const string Usage = """
-        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--keep-going]
-               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--trace]
+        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--keep-going]
+               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--trace]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace]) [--variant X] [--course X] [--policy X]
 
@@ -32,6 +32,7 @@ internal static class Commands
           --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse, policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
           --splits           in every run that follows no course ranges are split; --no-splits: in none
+          --moves            in every run that follows no course nodes join and are drained; --no-moves: in none
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -68,6 +69,8 @@ internal static class Commands
                 "--no-transactions" => Take(options with { Transactions = false }),
                 "--splits" => Take(options with { Splits = true }),
                 "--no-splits" => Take(options with { Splits = false }),
+                "--moves" => Take(options with { Moves = true }),
+                "--no-moves" => Take(options with { Moves = false }),
                 "--trace" => isTracing = true,
                 "--keep-going" => keepsGoing = true,
                 _ => false,
@@ -142,7 +145,7 @@ internal static class Commands
     {
         var result = Run.One(seed, options, isTracing ? new Trace(output) : Trace.None);
         output.WriteLine($"seed {seed}: {result.Operations} operations, {result.Succeeded} succeeded, {result.Transactions} transactions, {result.Committed} "
-            + $"committed, {result.Epochs} leaders, {result.Splits} splits, {result.Events} events");
+            + $"committed, {result.Epochs} leaders, {result.Splits} splits, {result.Moves} steps of moves, {result.Events} events");
         foreach (var violation in result.Violations)
             output.WriteLine($"VIOLATION seed {seed}: {violation}");
         return result.Violations.Count == 0 ? 0 : 1;
@@ -158,7 +161,7 @@ internal static class Commands
         });
         output.WriteLine($"{summary.Runs} seeds in {watch.Elapsed.TotalSeconds:F0} s: {summary.Failed.Count} broke a promise; {summary.Operations} operations, "
             + $"{summary.Succeeded} succeeded, {summary.Transactions} transactions, {summary.Committed} committed, {summary.Epochs} leaders, "
-            + $"{summary.Splits} splits, {summary.Events} events");
+            + $"{summary.Splits} splits, {summary.Moves} steps of moves, {summary.Events} events");
         if (summary.Failed.Count > 0)
             output.WriteLine($"seeds: {string.Join(' ', summary.Failed.Order())}");
         return summary.Failed.Count == 0 ? 0 : 1;
