@@ -11,6 +11,9 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// <summary>The next record to send.</summary>
     public Lsn Next { get; set; } = next;
 
+    /// <summary>The first record that was logged after it became a peer. A newcomer copies what lies before at a bounded rate.</summary>
+    public Lsn FirstNew { get; } = next;
+
     /// <summary>Up to here its durable log equals this leader's. Falls only if the replica turns out to have lost acknowledged records.</summary>
     public Lsn Match { get; set; }
 

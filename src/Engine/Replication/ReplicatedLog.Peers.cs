@@ -129,18 +129,23 @@ internal sealed partial class ReplicatedLog
             _window.RemoveOldest();
     }
 
-    /// <summary>Reads what a peer lacks from the log, on a thread that may block. A peer that lacks more than the log has gets a snapshot first.</summary>
+    /// <summary>
+    /// Reads what a peer lacks from the log, on a thread that may block. A peer that lacks more than the log has gets a snapshot first. So does an empty
+    /// newcomer, because a checkpoint is smaller than the log that led to it.
+    /// </summary>
     private void SendFromLog(Peer peer)
     {
         AppendRequest request;
+        bool isCopy;
         try
         {
             Lsn next;
+            bool isNewcomer;
             lock (_gate)
-                next = peer.Next;
+                (next, isNewcomer) = (peer.Next, !_configuration.Contains(peer.Replica.Id));
             var log = _acceptor.Replica.Log;
             var prev = new Lsn(next.Value - 1);
-            if (next < log.FirstLsn || !log.TryGetEpoch(prev, out var prevEpoch))
+            if (next < log.FirstLsn || (isNewcomer && prev == Lsn.Zero && log.CheckpointLsn > prev) || !log.TryGetEpoch(prev, out var prevEpoch))
             {
                 _ = SendSnapshotAsync(peer);
                 return;
@@ -148,6 +153,9 @@ internal sealed partial class ReplicatedLog
 
             var records = LogWindow.Read(log, next, _options.MaxAppendBytes);
             var (last, _) = LogWindow.EndOf(records, prev);
+
+            // A quorum may need a voter at once. Later records go at full speed too, or a newcomer of a busy range would never catch up.
+            isCopy = isNewcomer && last.Next < peer.FirstNew;
             lock (_gate)
             {
                 request = Request(peer, prev, prevEpoch, records, last);
@@ -173,16 +181,18 @@ internal sealed partial class ReplicatedLog
             return;
         }
 
-        _ = SendAsync(peer, request);
+        _ = SendAsync(peer, request, isCopy);
     }
 
-    private async Task SendAsync(Peer peer, AppendRequest request)
+    private async Task SendAsync(Peer peer, AppendRequest request, bool isCopy = false)
     {
         long number;
         long sentAt;
         lock (_gate)
             (number, sentAt) = (peer.SentNumber, peer.SentAt);
         var answer = await _transport.AppendAsync(peer.Replica, request);
+        if (isCopy)
+            await PaceAsync(sentAt, TimeToCopy(request.Records.Length));
         OnAnswer(peer, request, number, sentAt, answer);
     }
 

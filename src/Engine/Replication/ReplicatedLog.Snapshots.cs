@@ -74,7 +74,7 @@ internal sealed partial class ReplicatedLog
                 case AppendOutcome.Accepted when answer.NextIndex != index || ++silent < MaxSilentBlocks:
                     silent = answer.NextIndex == index ? silent : 0;
                     index = answer.NextIndex;
-                    due += TimeSpan.FromSeconds(block.Length / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
+                    due += TimeToCopy(block.Length);
                     ReplicationInstruments.SnapshotBytesSent.Add(block.Length);
                     NoteBlock(peer, block.Length);
                     break;
@@ -110,6 +110,8 @@ internal sealed partial class ReplicatedLog
             peer.SentBytes += bytes;
         }
     }
+
+    private TimeSpan TimeToCopy(int bytes) => TimeSpan.FromSeconds(bytes / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
 
     /// <summary>Limits the rate, so that requests get disk and network.</summary>
     /// <param name="began">When the transfer began.</param>

@@ -391,6 +391,22 @@ public sealed class ReplicatedRangeTests
     }
 
     [Fact]
+    public void ANewcomerGetsALongLogAtTheRateOfSnapshots()
+    {
+        var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxSnapshotBytesPerSecond = 100_000, MaxAppendBytes = 10_000, MaxWindowBytes = 1024 });
+        var leader = Start(trio, "node1");
+        Assert.Null(trio.Run(leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters[..2], TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken)));
+        for (var n = 0; n < 300; n++)
+            Assert.Null(Write(trio, leader, $"k{n}", new string('v', 1000)).Failure);
+
+        var joining = leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters, TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken);
+        trio.Pass(1000);
+
+        Assert.InRange(leader.BytesSentTo(ReplicaTrio.IdOf("node3").Id), 10_000, 110_000);
+        Assert.Null(trio.Run(joining, milliseconds: 10_000));
+    }
+
+    [Fact]
     public void ALeaderThatFindsDamageInItsLogIsBroken()
     {
         var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxWindowBytes = 1024 });
