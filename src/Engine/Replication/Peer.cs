@@ -14,6 +14,9 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// <summary>The first record that was logged after it became a peer. A newcomer copies what lies before at a bounded rate.</summary>
     public Lsn FirstNew { get; } = next;
 
+    /// <summary>How far that copy is ahead of its rate. Only the request that is under way uses it.</summary>
+    public TimeSpan CopyAhead { get; set; }
+
     /// <summary>Up to here its durable log equals this leader's. Falls only if the replica turns out to have lost acknowledged records.</summary>
     public Lsn Match { get; set; }
 

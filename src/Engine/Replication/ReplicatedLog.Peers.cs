@@ -192,7 +192,7 @@ internal sealed partial class ReplicatedLog
             (number, sentAt) = (peer.SentNumber, peer.SentAt);
         var answer = await _transport.AppendAsync(peer.Replica, request);
         if (isCopy)
-            await PaceAsync(sentAt, TimeToCopy(request.Records.Length));
+            await PaceCopyAsync(peer, sentAt, request.Records.Length);
         OnAnswer(peer, request, number, sentAt, answer);
     }
 

@@ -113,6 +113,14 @@ internal sealed partial class ReplicatedLog
 
     private TimeSpan TimeToCopy(int bytes) => TimeSpan.FromSeconds(bytes / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
 
+    /// <summary>Holds the records that a newcomer copies from the log to the rate of snapshots.</summary>
+    private async Task PaceCopyAsync(Peer peer, long sentAt, int bytes)
+    {
+        var due = peer.CopyAhead + TimeToCopy(bytes);
+        await PaceAsync(sentAt, due);
+        peer.CopyAhead = TimeSpan.FromTicks(Math.Max(0, (due - _time.GetElapsedTime(sentAt)).Ticks));
+    }
+
     /// <summary>Limits the rate, so that requests get disk and network.</summary>
     /// <param name="began">When the transfer began.</param>
     /// <param name="due">How long it should have taken until now.</param>

@@ -28,6 +28,9 @@ public sealed class TransferPace(TimeProvider time)
     /// <summary>Timers and threads cause differences below this.</summary>
     private static readonly TimeSpan LeastUsual = TimeSpan.FromMilliseconds(1);
 
+    /// <summary>After so long without a block, a transfer is over. A slow one pauses for longer than <see cref="Window"/>.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(4);
+
     private readonly Lock _gate = new();
     private double _usualSeconds = LeastUsual.TotalSeconds;
     private double _rate = 1;
@@ -45,7 +48,7 @@ public sealed class TransferPace(TimeProvider time)
             _batches++;
             if (took.TotalSeconds > SlowFactor * Math.Max(_usualSeconds, LeastUsual.TotalSeconds))
                 _slow++;
-            if (_lastTransfer is not { } last || time.GetElapsedTime(last) > Window)
+            if (_lastTransfer is not { } last || time.GetElapsedTime(last) > LongestPause)
                 _usualSeconds += Weight * (took.TotalSeconds - _usualSeconds);
         }
     }
@@ -56,7 +59,7 @@ public sealed class TransferPace(TimeProvider time)
         lock (_gate)
         {
             var now = time.GetTimestamp();
-            var isFirst = _lastTransfer is not { } last || time.GetElapsedTime(last, now) > Window;
+            var isFirst = _lastTransfer is not { } last || time.GetElapsedTime(last, now) > LongestPause;
             _lastTransfer = now;
             if (isFirst)
                 (_rate, _windowStart, _batches, _slow) = (1, now, 0, 0);

@@ -390,14 +390,16 @@ public sealed class ReplicatedRangeTests
         Assert.Equal(trio.Replicas["node1"].Replica.AppliedLsn, trio.Replicas["node3"].Replica.AppliedLsn);
     }
 
-    [Fact]
-    public void ANewcomerGetsALongLogAtTheRateOfSnapshots()
+    [Theory]
+    [InlineData(10_000)]
+    [InlineData(700)] // each request alone is not worth a pause
+    public void ANewcomerGetsALongLogAtTheRateOfSnapshots(int requestBytes)
     {
-        var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxSnapshotBytesPerSecond = 100_000, MaxAppendBytes = 10_000, MaxWindowBytes = 1024 });
+        var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxSnapshotBytesPerSecond = 100_000, MaxAppendBytes = requestBytes, MaxWindowBytes = 1024 });
         var leader = Start(trio, "node1");
         Assert.Null(trio.Run(leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters[..2], TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken)));
         for (var n = 0; n < 300; n++)
-            Assert.Null(Write(trio, leader, $"k{n}", new string('v', 1000)).Failure);
+            Assert.Null(Write(trio, leader, $"k{n}", new string('v', 500)).Failure);
 
         var joining = leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters, TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken);
         trio.Pass(1000);

@@ -31,6 +31,15 @@ public sealed class TransferPaceTests
     }
 
     [Fact]
+    public void TheLongPausesOfASlowTransferDoNotBringTheFullRateBack()
+    {
+        After(windows: 10, Usual * 10);
+        _time.Advance(TransferPace.Window);
+
+        Assert.Equal(TransferPace.Slowest, After(windows: 1, Usual * 10));
+    }
+
+    [Fact]
     public void WithoutClientsNobodyWaits()
     {
         _time.Advance(TransferPace.Window);
