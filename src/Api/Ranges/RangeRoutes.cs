@@ -40,7 +40,7 @@ internal static class RangeRoutes
             .WithDescription("Makes two ranges of one of a strong keyspace. Requests wait a moment. A transaction over several ranges that commits right then may get a conflict.")
             .WithPath("id", "Its number.")
             .WithJsonBody(typeof(SplitBody), required: false)
-            .WithAnswer(StatusCodes.Status200OK, "The range is split.", typeof(RangeSplitView))
+            .WithAnswer(StatusCodes.Status202Accepted, "The range is split. Its parts may move to other nodes afterwards.", typeof(RangeSplitView))
             .WithErrors(ErrorCode.RangeNotFound, ErrorCode.Forbidden, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType, ErrorCode.UnsupportedForFamily, ErrorCode.OutcomeUnknown);
         group.MapPost("/{id}/transfer-leader", api.TransferLeaderAsync).WithName("transferLeader")
             .WithSummary("Move a range's leadership")

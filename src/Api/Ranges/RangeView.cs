@@ -123,4 +123,8 @@ public sealed record RangeView
 
 /// <summary>Ranges by id.</summary>
 /// <param name="Ranges">The ranges.</param>
-public sealed record RangeList(IReadOnlyList<RangeView> Ranges);
+public sealed record RangeList(IReadOnlyList<RangeView> Ranges)
+{
+    [Description("Keyspaces of these ranges that ask for fewer than three replicas, though there are three nodes. Raise their replicationFactor if that was not wanted.")]
+    public IReadOnlyList<string>? KeyspacesWithFewReplicas { get; init; }
+}

@@ -39,16 +39,19 @@ public sealed record LeaderTransfer(string Kind, string State, long Range, strin
 public sealed record SplitBody
 {
     [Description("The key with which the new range begins. Without a key the range is split in the middle.")]
-    public string? Key { get; init; }
+    public string? At { get; init; }
 
     [Description("The same as base64url, for keys that are not UTF-8.")]
-    public string? Key64 { get; init; }
+    public string? At64 { get; init; }
 }
 
 /// <summary>A range that was split.</summary>
+/// <param name="Id">The operation.</param>
+/// <param name="Kind">Always <c>split</c>.</param>
+/// <param name="State">Always <c>done</c>: the answer waits for the split.</param>
 /// <param name="Range">The range, which keeps the lower part.</param>
 /// <param name="NewRange">The new range, with the upper part.</param>
-public sealed record RangeSplitView(long Range, long NewRange);
+public sealed record RangeSplitView(string Id, OperationKind Kind, OperationState State, long Range, long NewRange);
 
 /// <summary>A scheduled comparison of an eventual partition's replicas.</summary>
 /// <param name="Kind">Always <c>repair</c>.</param>
@@ -67,7 +70,8 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
             KeyAddress.CheckKeyspace(keyspace);
         using var deadline = Deadline.Start(context);
         var ranges = await cluster.GetRangesAsync(keyspace, query.Flag("unhealthy"), deadline.Token);
-        return TypedResults.Ok(new RangeList([.. ranges.Select(RangeView.Of)]));
+        string[] few = [.. ranges.Where(range => range.HasFewReplicas).Select(range => range.Descriptor.Keyspace).Distinct(StringComparer.Ordinal)];
+        return TypedResults.Ok(new RangeList([.. ranges.Select(RangeView.Of)]) { KeyspacesWithFewReplicas = few is [] ? null : few });
     }
 
     public async Task<Ok<RangeView>> GetAsync(string id, HttpContext context)
@@ -96,23 +100,24 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
         return TypedResults.Accepted($"/v1/ranges/{range}", new LeaderTransfer("transferLeader", "running", range.Value, node));
     }
 
-    public async Task<Ok<RangeSplitView>> SplitAsync(string id, HttpContext context)
+    public async Task<Accepted<RangeSplitView>> SplitAsync(string id, HttpContext context)
     {
         QueryParameters.Read(context);
         var range = Parse(id);
         var body = await JsonBody.ReadOptionalAsync(context, RangeJson.Default.SplitBody, options.MaxRequestBytes);
         ReadOnlyMemory<byte>? key = null;
-        if (body is not (null or { Key: null, Key64: null }))
+        if (body is not (null or { At: null, At64: null }))
         {
-            if (body is { Key: not null, Key64: not null })
-                throw BadInput.Request("Give either key or key64.");
-            var bytes = JsonOperands.Bytes(body.Key, body.Key64, KeyRequest.Key64Parameter);
+            if (body is { At: not null, At64: not null })
+                throw BadInput.Request("Give either at or at64.");
+            var bytes = JsonOperands.Bytes(body.At, body.At64, "at64");
             key = KeyDecoder.CheckLength(bytes) is { } wrong ? throw new GrainDbException(wrong) : bytes;
         }
 
         using var deadline = Deadline.StartLong(context);
         var split = await cluster.SplitAsync(range, key, deadline.Token);
-        return TypedResults.Ok(new RangeSplitView(range.Value, split.Id.Value));
+        var operation = OperationView.IdOfSplit(split.Id);
+        return TypedResults.Accepted($"/v1/operations/{operation}", new RangeSplitView(operation, OperationKind.Split, OperationState.Done, range.Value, split.Id.Value));
     }
 
     public async Task<Accepted<RangeRepair>> RepairAsync(string id, HttpContext context)

@@ -15,6 +15,9 @@ public interface ILoggedReplica
     /// <summary>Bytes that went into the log since it was opened.</summary>
     long LoggedBytes { get; }
 
+    /// <summary>Its keys, unless it still loads them, and about how many bytes a new replica needs of it.</summary>
+    (long? Keys, long Bytes) Size { get; }
+
     /// <summary>Memory that it takes.</summary>
     long AllocatedBytes { get; }
 

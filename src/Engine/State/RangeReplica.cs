@@ -381,6 +381,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <summary>Bytes written to the log since it was opened.</summary>
     public long LoggedBytes => Log.Counters.Bytes;
 
+    (long? Keys, long Bytes) ILoggedReplica.Size => (IsLoaded ? GetFigures().Keys : null, Log.BytesToCopy);
+
     long ILoggedReplica.AllocatedBytes => GetFigures().AllocatedBytes;
 
     /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>

@@ -20,6 +20,11 @@ public static class TargetPlacement
         return [.. ranges.Select((range, index) => FillUp(assigned[index].Replicas, range.Replicas, replicationFactor))];
     }
 
+    /// <summary>Leaders as by <see cref="Spread"/>, and followers as by <see cref="Keep"/>. So a range moves only if its leader must be on another node.</summary>
+    /// <inheritdoc cref="Spread"/>
+    public static IReadOnlyList<IReadOnlyList<string>> SpreadLeaders(HashRing ring, IReadOnlyList<RingRange> ranges, int replicationFactor) =>
+        [.. Spread(ring, ranges, replicationFactor).Zip(ranges, (spread, range) => Keep(ring, range with { Replicas = [.. spread.Take(1).Union(range.Replicas)] }, replicationFactor))];
+
     /// <summary>Where the range is, as far as possible: only places on nodes that take no ranges are given to others, in the order of the ring.</summary>
     /// <param name="ring">The nodes that take ranges.</param>
     /// <param name="range">The range, with the nodes that hold it, leader first.</param>

@@ -151,6 +151,17 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
+    /// <summary>About how many bytes a new replica needs: the newest checkpoint and the records after it, without the frames of their batches.</summary>
+    public long BytesToCopy
+    {
+        get
+        {
+            var counters = Counters;
+            var frames = counters.Bytes == 0 ? 0 : (double)counters.Batches * BatchFrame.Bytes / counters.Bytes;
+            return _checkpoints.NewestBytes + (long)(BytesSinceCheckpoint * (1 - frames));
+        }
+    }
+
     /// <summary>Counters for metrics.</summary>
     public WalCounters Counters
     {

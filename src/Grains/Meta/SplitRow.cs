@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -19,8 +20,12 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     /// <summary>The new range takes the part of the old one that begins at a key, with a replica beside each of its voters.</summary>
     public static SplitRow Plan(MetaSnapshot snapshot, RangeDescriptor range, byte[] key, ReplicaDescriptor[] voters, Epoch epoch)
     {
-        double Load(string name) => snapshot.Ranges.Count(other => other.Replicas[0].Node == name) / (snapshot.FindNode(name)?.Weight ?? 1);
-        var replicas = voters.OrderBy(voter => Load(voter.Node)).Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
+        // Its leader is the node that leads least of this keyspace: the ranges of other keyspaces may be idle.
+        double Leads(string name, IEnumerable<RangeDescriptor> ranges) => ranges.Count(other => other.Replicas[0].Node == name) / (snapshot.FindNode(name)?.Weight ?? 1);
+        var replicas = voters
+            .OrderBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
+            .ThenBy(voter => Leads(voter.Node, snapshot.Ranges))
+            .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
         return new SplitRow(range.Id, new RangeDescriptor(new RangeId(snapshot.Catalog.NextRangeId), range.Keyspace, key, range.End, Generation: 1, [.. replicas]), epoch.Value);
     }
 
@@ -33,12 +38,18 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     }
 
     /// <summary>What changes in the meta range once the split is in the log. If the old range is moving, so is the new one.</summary>
-    public IEnumerable<MetaChange> Divide(RangeDescriptor range, MoveRow? move)
+    public IEnumerable<MetaChange> Divide(MetaSnapshot snapshot, RangeDescriptor range, DateTimeOffset now)
     {
         yield return MetaChange.Put(MetaRows.RangeKey(Range), range with { End = New.Start, Generation = range.Generation + 1 });
         yield return MetaChange.Put(MetaRows.RangeKey(New.Id), New);
         yield return MetaChange.Put(MetaRows.SplitKey(Range), this with { IsDivided = true });
-        if (move is { IsReached: false })
+        if (snapshot.FindMove(Range) is { IsReached: false } move)
             yield return MetaChange.Put(MetaRows.MoveKey(New.Id), new MoveRow(New.Id, move.Operation, move.Target) { Source = [.. New.Nodes] });
+        if (snapshot.Balancer is { } balancer)
+            yield return MetaChange.Put(MetaRows.BalancerKey, balancer with { SplitKeyspaces = [.. (balancer.SplitKeyspaces ?? []).Union([range.Keyspace], StringComparer.Ordinal)] });
+        var shown = new OperationRow(OperationView.IdOfSplit(New.Id), OperationKind.Split, Node: null, now) { State = OperationState.Done, EndedAt = now, Moves = [] };
+        yield return MetaChange.Put(MetaRows.OperationKey(shown.Id), shown);
+        foreach (var old in OperationRow.ForgetOld(snapshot))
+            yield return old;
     }
 }

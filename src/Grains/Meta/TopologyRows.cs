@@ -46,6 +46,9 @@ internal sealed record MoveRow(RangeId Range, string Operation, string[] Target)
 /// <param name="StartedAt">When it began.</param>
 internal sealed record OperationRow(string Id, OperationKind Kind, string? Node, DateTimeOffset StartedAt)
 {
+    /// <summary>Operations that have ended and are still shown. As many splits are shown besides, so that they do not push the others out.</summary>
+    private const int MaxEnded = 20;
+
     public OperationState State { get; init; }
 
     public DateTimeOffset? EndedAt { get; init; }
@@ -64,6 +67,13 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
 
     /// <summary>Whether it is done when its node is empty, whichever operation moves the ranges.</summary>
     public bool Empties => Kind is OperationKind.Drain or OperationKind.Decommission;
+
+    /// <summary>Deletes the rows of the oldest operations that have ended.</summary>
+    public static IEnumerable<MetaChange> ForgetOld(MetaSnapshot snapshot) => snapshot.Operations
+        .Where(old => old.EndedAt is not null)
+        .GroupBy(old => old.Kind == OperationKind.Split)
+        .SelectMany(ended => ended.OrderByDescending(old => old.EndedAt).Skip(MaxEnded))
+        .Select(old => MetaChange.Delete(MetaRows.OperationKey(old.Id)));
 }
 
 /// <summary>What the balancer remembers.</summary>
@@ -76,6 +86,9 @@ internal sealed record BalancerRow(string Basis, bool IsOff)
 
     /// <summary>Whether more ranges should move than one operation takes: another one follows.</summary>
     public bool IsPartial { get; init; }
+
+    /// <summary>Keyspaces whose ranges were split since they were placed. Both parts of a range begin on the same nodes.</summary>
+    public string[]? SplitKeyspaces { get; init; }
 }
 
 /// <summary>A plan that can be carried out.</summary>

@@ -331,6 +331,19 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     private RangeReplicaOptions OptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
         new(range, entry.Id, DirectoryOf(range), _options.Wal, _options.GroupCommit, entry.Initial) { IsUnfilled = entry.IsUnfilled };
 
+    /// <summary>About how many bytes a new replica needs of one that is not in memory; zero if its files have just been deleted.</summary>
+    public long EstimateBytes(RangeId range)
+    {
+        try
+        {
+            return ClosedLogSize.Estimate(Files, DirectoryOf(range));
+        }
+        catch (IOException)
+        {
+            return 0;
+        }
+    }
+
     private bool HasFiles(string directory) => Files.DirectoryExists(directory) && Files.ListFiles(directory).Count > 0;
 
     /// <summary>Removes leftovers of a crash before the replica was marked as opened. No other node has seen them.</summary>

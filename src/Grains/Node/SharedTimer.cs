@@ -17,7 +17,7 @@ internal sealed class SharedTimer : IDisposable
         _timer = new PeriodicTimer(UntilNext(), time);
     }
 
-    /// <summary>Changing it takes effect after the next tick.</summary>
+    /// <summary>After a change, the next tick falls on a multiple of the new period.</summary>
     public TimeSpan Period
     {
         get => _period;

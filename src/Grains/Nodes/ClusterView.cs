@@ -22,6 +22,7 @@ internal sealed class ClusterView(
     NodeStorage storage,
     ClockWatch clocks,
     LiveNodes live,
+    RangeSizes sizes,
     IGrainFactory grains,
     ILocalSiloDetails silo,
     TimeProvider time) : IClusterView
@@ -33,7 +34,7 @@ internal sealed class ClusterView(
     private static readonly TimeSpan ElectionRound = TimeSpan.FromMilliseconds(100);
 
     public async Task<RingView> GetRingAsync(CancellationToken cancellationToken) =>
-        RingPlanner.View(await meta.RefreshAsync(cancellationToken));
+        RingPlanner.View(await meta.RefreshAsync(cancellationToken), await sizes.AskAsync(cancellationToken));
 
     public async Task<KeyLocationView> LocateAsync(string keyspace, ReadOnlyMemory<byte> key, int replicas, CancellationToken cancellationToken)
     {
@@ -63,12 +64,12 @@ internal sealed class ClusterView(
     {
         while (true)
         {
-            var sizeOf = RangeSizes.Of(await GetRangesAsync(keyspace: null, unhealthyOnly: false, cancellationToken));
+            var sizeOf = await sizes.AskAsync(cancellationToken);
             var snapshot = await meta.RefreshAsync(cancellationToken);
             var (plan, placement) = RingPlanner.Plan(snapshot, request, sizeOf);
             var kept = RingPlans.Keep(snapshot, new PlanRow(plan.Id, time.GetUtcNow(), request, placement.Fingerprint()));
             if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, kept, cancellationToken))
-                return plan;
+                return plan with { ForecastSeconds = sizes.ForecastSeconds(plan.Moves.Select(move => move.To is null ? 0 : move.Bytes)) };
         }
     }
 
@@ -103,7 +104,8 @@ internal sealed class ClusterView(
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         var ranges = snapshot.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace).OrderBy(range => range.Id.Value).ToList();
         var reports = await CollectReportsAsync(ranges.SelectMany(range => range.Nodes).Distinct(), cancellationToken);
-        var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports));
+        var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
+        var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports) with { HasFewReplicas = few.Contains(range.Keyspace) });
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
     }
 

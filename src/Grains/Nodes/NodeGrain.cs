@@ -89,6 +89,8 @@ internal sealed class NodeGrain(
 
     public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report());
 
+    public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
+
     private MetaKnowledge Knowledge(MetaPlace place) => new(storage.Identity.DatabaseId, place.MetaRange)
     {
         AsOf = new Timestamp(place.AsOf),

@@ -11,8 +11,23 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>Computes the effect of ring changes without making them. Pure.</summary>
 internal static class RingPlanner
 {
-    public static RingView View(MetaSnapshot snapshot) =>
-        new([.. snapshot.Rings.OrderBy(ring => ring.Key, StringComparer.Ordinal).Select(ring => View(ring.Key, ring.Value, snapshot))]);
+    /// <summary>The rings, with what each node really holds beside its share.</summary>
+    public static RingView View(MetaSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
+    {
+        var held = snapshot.Ranges.SelectMany(range => range.Nodes, (range, name) => (name, range.Id)).ToLookup(place => place.name, place => sizeOf(place.Id));
+        return new([.. View(snapshot).Regions.Select(WithHoldings)]);
+
+        RingRegionView WithHoldings(RingRegionView ring)
+        {
+            double allKeys = Math.Max(1, ring.Nodes.Sum(Keys)), allBytes = Math.Max(1, ring.Nodes.Sum(Bytes));
+            NodeHoldings Holdings(RingNodeView node) => new(held[node.Name].Count(), Keys(node), Bytes(node), Keys(node) / allKeys, Bytes(node) / allBytes);
+            return ring with { Nodes = [.. ring.Nodes.Select(node => node with { Holds = Holdings(node) })] };
+        }
+
+        long Keys(RingNodeView node) => held[node.Name].Sum(size => size.Keys ?? 0);
+
+        long Bytes(RingNodeView node) => held[node.Name].Sum(size => size.Bytes ?? 0);
+    }
 
     /// <param name="snapshot">What is.</param>
     /// <param name="request">The change.</param>
@@ -43,8 +58,14 @@ internal static class RingPlanner
             fractions.Count == 1 ? fractions[0].Fractions : Combine(fractions),
             View(snapshot),
             new([.. after.OrderBy(ring => ring.Key, StringComparer.Ordinal).Select(ring => View(ring.Key, ring.Value, snapshot))]));
-        return (view, placement);
+        var pairs = view.Moves.GroupBy(
+            move => (move.From, move.To),
+            (pair, moves) => new PlannedPair(pair.From, pair.To, moves.Count(), moves.Sum(move => move.Keys ?? 0), moves.Sum(move => move.Bytes ?? 0)));
+        return (view with { Pairs = [.. pairs.OrderByDescending(pair => pair.Bytes)] }, placement);
     }
+
+    private static RingView View(MetaSnapshot snapshot) =>
+        new([.. snapshot.Rings.OrderBy(ring => ring.Key, StringComparer.Ordinal).Select(ring => View(ring.Key, ring.Value, snapshot))]);
 
     private static Dictionary<string, HashRing> Apply(MetaSnapshot snapshot, RingPlanRequest request)
     {

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>Writes splits into the meta range. Each step is one conditional write, so whoever does it twice, or too late, changes nothing.</summary>
-internal sealed class SplitCatalog(MetaCache meta)
+internal sealed class SplitCatalog(MetaCache meta, TimeProvider time)
 {
     /// <summary>Gives both parts of a range their rows. Call it only when the split is in the range's log.</summary>
     /// <exception cref="GrainDbException">The meta range cannot be read or written.</exception>
@@ -15,7 +15,7 @@ internal sealed class SplitCatalog(MetaCache meta)
         {
             var snapshot = await meta.RefreshAsync(cancellationToken);
             written = snapshot.FindSplit(range) is not { IsDivided: false } split || snapshot.FindRange(range) is not { } old
-                || await meta.TryChangeAsync(snapshot, snapshot.Catalog, split.Divide(old, snapshot.FindMove(range)), cancellationToken);
+                || await meta.TryChangeAsync(snapshot, snapshot.Catalog, split.Divide(snapshot, old, time.GetUtcNow()), cancellationToken);
         }
     }
 

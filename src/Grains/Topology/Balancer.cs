@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
@@ -13,7 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Places the ranges anew when nodes join, leave, are lost or get another weight, and ends operations whose ranges have arrived. One live node does it, the first by name. When it dies
+/// Places the ranges anew when nodes join, leave, are lost or get another weight, and after splits. Ends operations whose ranges have arrived.
+/// One live node does it, the first by name. When it dies
 /// the next one goes on, since everything it needs is in the meta range. Each change is one write that fails if the meta range has changed since it was read, so two nodes that
 /// both believe that they are the balancer do no harm. The moves themselves are made by the leaders of strong ranges, and by <see cref="PartitionMoves"/>.
 /// </summary>
@@ -39,6 +39,8 @@ internal sealed class Balancer(
 
     private string _basis = "";
     private long _basisSince;
+    private long _nextRange;
+    private long _nextRangeSince;
     private long _lastWoken;
     private MetaSnapshot? _counted;
     private bool _hasWrongNumber;
@@ -87,14 +89,17 @@ internal sealed class Balancer(
     /// <summary>Keyspaces that are being made are waited for: the plan could not name their ranges, and nobody would look at them again.</summary>
     private async Task BeginAsync(CancellationToken stopping)
     {
-        if (FindReason(meta.Current!) is null)
+        if (FindReason(meta.Current!) is null && !AreSplitsDue(meta.Current!))
             return;
         var sizeOf = await sizes.AskAsync(stopping);
         var snapshot = await meta.RefreshAsync(stopping);
-        if (FindReason(snapshot) is not { } kind)
+        var reason = FindReason(snapshot);
+        if (reason is null && !AreSplitsDue(snapshot))
             return;
-        var operation = OperationRows.FindUnfinished(snapshot) ?? new OperationRow(Guid.NewGuid().ToString("N"), kind, Node: null, time.GetUtcNow());
-        var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), sizeOf);
+        var operation = OperationRows.FindUnfinished(snapshot) ?? new OperationRow(Guid.NewGuid().ToString("N"), reason ?? OperationKind.Rebalance, Node: null, time.GetUtcNow());
+        var plan = reason is null
+            ? PlacementPlanner.PlanAfterSplits(snapshot, snapshot.Balancer!.SplitKeyspaces!, sizeOf)
+            : PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), sizeOf);
         if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation), stopping) && plan.Ranges.Any(planned => planned.Moves))
             BalancerLog.Began(logger, operation.Kind, operation.Id, plan.Ranges.Count(planned => planned.Moves));
         TellWhoKeepsFewReplicas(snapshot);
@@ -117,15 +122,26 @@ internal sealed class Balancer(
         return _hasWrongNumber ? OperationKind.Replication : null;
     }
 
-    /// <summary>Databases of earlier versions do not record whether one replica was the default or was asked for. So this only names such keyspaces, and an operator decides.</summary>
+    /// <summary>
+    /// Whether the parts of split ranges should go to their own nodes now. Nothing is urgent about it. So it waits until the splits pause, because a range that
+    /// moves cannot be split; until no operation runs, which it would cancel; and until all nodes are up.
+    /// </summary>
+    private bool AreSplitsDue(MetaSnapshot snapshot)
+    {
+        if (snapshot.Balancer is not { IsOff: false, IsPartial: false, SplitKeyspaces: [_, ..] } || snapshot.Balancer.Basis != _basis)
+            return false;
+        if (snapshot.Catalog.NextRangeId != _nextRange)
+            (_nextRange, _nextRangeSince) = (snapshot.Catalog.NextRangeId, time.GetTimestamp());
+        return time.GetElapsedTime(_nextRangeSince) >= node.BalanceAfter
+            && !snapshot.Splits.Any()
+            && snapshot.KeyspaceRows.All(row => row.State != KeyspaceState.Creating)
+            && snapshot.Operations.All(operation => operation.State != OperationState.Running)
+            && snapshot.Members.All(member => snapshot.Lost.Contains(member.Name) || live.Find(member.Name) is not null);
+    }
+
     private void TellWhoKeepsFewReplicas(MetaSnapshot snapshot)
     {
-        var few = snapshot.KeyspaceRows
-            .Select(row => row.Keyspace)
-            .Where(keyspace => keyspace is { IsSystem: false, HasDefaultReplicationFactor: false, ReplicationFactor: < KeyspaceRules.DefaultReplicationFactor })
-            .Select(keyspace => keyspace.Name)
-            .Order(StringComparer.Ordinal);
-        if (snapshot.Rings.Values.All(ring => ring.Nodes.Count < KeyspaceRules.DefaultReplicationFactor) || string.Join(", ", few) is not { Length: > 0 } names || names == _told)
+        if (string.Join(", ", PlacementPlanner.FindFewReplicas(snapshot)) is not { Length: > 0 } names || names == _told)
             return;
         _told = names;
         BalancerLog.FewReplicas(logger, names);

@@ -159,7 +159,13 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
         return snapshot;
     }
 
-    private OperationView View(MetaSnapshot snapshot, OperationRow operation) => OperationRows.View(snapshot, operation, WhatFor(snapshot, operation));
+    private OperationView View(MetaSnapshot snapshot, OperationRow operation)
+    {
+        var shown = OperationRows.View(snapshot, operation, WhatFor(snapshot, operation));
+        return shown is { State: OperationState.Running, WaitingFor: null }
+            ? shown with { SecondsLeft = sizes.ForecastSeconds(shown.Moves.Where(move => move.State == OperationState.Running).Select(move => move.Bytes)) }
+            : shown;
+    }
 
     private string? WhatFor(MetaSnapshot snapshot, OperationRow operation)
     {

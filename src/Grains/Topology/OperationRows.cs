@@ -9,9 +9,6 @@ namespace GrainDb.Grains.Topology;
 /// <summary>How operations are written into the meta range, and read from it. Pure.</summary>
 internal static class OperationRows
 {
-    /// <summary>Operations that have ended and are still shown.</summary>
-    private const int MaxEnded = 20;
-
     /// <summary>Moves that an ended operation still shows.</summary>
     private const int MaxMovesShown = 100;
 
@@ -34,8 +31,8 @@ internal static class OperationRows
         yield return MetaChange.Put(MetaRows.BalancerKey, balancer);
         foreach (var running in snapshot.Operations.Where(running => running.State == OperationState.Running && running.Id != operation.Id && !(running.Empties && StillEmpties(nodes, running))))
             yield return End(snapshot, running, OperationState.Cancelled, operation.StartedAt);
-        foreach (var old in snapshot.Operations.Where(old => old.EndedAt is not null).OrderByDescending(old => old.EndedAt).Skip(MaxEnded))
-            yield return MetaChange.Delete(MetaRows.OperationKey(old.Id));
+        foreach (var old in OperationRow.ForgetOld(snapshot))
+            yield return old;
         var ranges = plan.Ranges.Take(MaxRanges).ToList();
         if (operation.Kind is not (OperationKind.Rebalance or OperationKind.Repair or OperationKind.Replication) || ranges.Exists(planned => planned.Moves))
             yield return MetaChange.Put(MetaRows.OperationKey(operation.Id), operation);

@@ -48,6 +48,14 @@ internal sealed record PlacementPlan(IReadOnlyList<PlannedRange> Ranges, IReadOn
 /// <summary>Computes where all ranges should be. Pure: changes nothing.</summary>
 internal static class PlacementPlanner
 {
+    /// <summary>What the ring decides anew for a keyspace. Unless that is nothing, overfull nodes then give followers away.</summary>
+    private enum Spreading
+    {
+        None,
+        Leaders,
+        All,
+    }
+
     /// <summary>The nodes for which ranges are placed, as text: ranges are spread again when it changes.</summary>
     /// <param name="nodes">All nodes.</param>
     /// <param name="lost">Nodes that count as lost.</param>
@@ -61,7 +69,14 @@ internal static class PlacementPlanner
     /// <param name="nodes">The nodes as they should be.</param>
     /// <param name="spreads">Whether ranges are spread by weight; otherwise only places on nodes that leave or are lost are given to others.</param>
     /// <param name="sizeOf">Sizes.</param>
-    public static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, bool spreads, Func<RangeId, RangeSize> sizeOf)
+    public static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, bool spreads, Func<RangeId, RangeSize> sizeOf) =>
+        Plan(snapshot, nodes, _ => spreads ? Spreading.All : Spreading.None, sizeOf);
+
+    /// <summary>Evens out the keyspaces whose ranges were split, with as few moves as that takes.</summary>
+    public static PlacementPlan PlanAfterSplits(MetaSnapshot snapshot, IReadOnlyCollection<string> keyspaces, Func<RangeId, RangeSize> sizeOf) =>
+        Plan(snapshot, snapshot.Nodes, name => keyspaces.Contains(name) ? Spreading.Leaders : Spreading.None, sizeOf);
+
+    private static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, Func<string, Spreading> spreadingOf, Func<RangeId, RangeSize> sizeOf)
     {
         var rings = nodes.Where(node => TakesRanges(node, snapshot.Lost)).GroupBy(node => node.Region, StringComparer.Ordinal).ToDictionary(
             region => region.Key,
@@ -80,13 +95,27 @@ internal static class PlacementPlanner
             var keyspace = WithEnoughReplicas(row.Keyspace, ring.Nodes.Count);
             if (keyspace != row.Keyspace)
                 raised.Add(keyspace);
-            var spreadsHere = spreads && keyspace.Name != SystemKeyspaces.Meta;
-            ranges.AddRange(Place(snapshot, keyspace, map, ring, spreadsHere, sizeOf).Select(planned => (ring, planned, spreadsHere)));
+
+            // The few replicas of the meta range are the way to everything else: they move only when they must.
+            var spreading = keyspace.Name == SystemKeyspaces.Meta ? Spreading.None : spreadingOf(keyspace.Name);
+            ranges.AddRange(Place(snapshot, keyspace, map, ring, spreading, sizeOf).Select(planned => (ring, planned, spreading != Spreading.None)));
         }
 
-        foreach (var region in ranges.Where(range => range.Spreads).GroupBy(range => range.Ring))
-            FollowerBalance.Even(region.Key, [.. region.Select(range => ((IReadOnlyCollection<string>)[.. range.Planned.Range.Nodes], range.Planned.Target))]);
+        foreach (var region in ranges.Where(range => range.Spreads).GroupBy(range => range.Ring, range => range.Planned))
+            EvenFollowers(region.Key, region);
         return new PlacementPlan([.. ranges.Select(range => range.Planned).Where(planned => HasWork(snapshot, planned))], raised);
+    }
+
+    /// <summary>
+    /// Each keyspace is evened by itself first, because one of them may have nearly all bytes. What is uneven after that comes from keyspaces with few ranges, so
+    /// these make up for it, where that moves no more data.
+    /// </summary>
+    private static void EvenFollowers(HashRing ring, IEnumerable<PlannedRange> ranges)
+    {
+        var keyspaces = ranges.GroupBy(planned => planned.Range.Keyspace, planned => ((IReadOnlyCollection<string>)[.. planned.Range.Nodes], planned.Target)).ToList();
+        foreach (var keyspace in keyspaces)
+            FollowerBalance.Even(ring, [.. keyspace]);
+        FollowerBalance.Even(ring, [.. keyspaces.OrderBy(keyspace => keyspace.Count()).SelectMany(keyspace => keyspace)]);
     }
 
     private static bool HasWork(MetaSnapshot snapshot, PlannedRange planned)
@@ -105,7 +134,7 @@ internal static class PlacementPlanner
             : keyspace;
 
     private static IEnumerable<PlannedRange> Place(
-        MetaSnapshot snapshot, KeyspaceDescriptor keyspace, KeyspaceMap map, HashRing ring, bool spreads, Func<RangeId, RangeSize> sizeOf)
+        MetaSnapshot snapshot, KeyspaceDescriptor keyspace, KeyspaceMap map, HashRing ring, Spreading spreading, Func<RangeId, RangeSize> sizeOf)
     {
         // A moving partition counts as being on the nodes that it moves to, so that a new plan does not turn it back needlessly. Lost nodes come last: they keep a place only if
         // no other node can take it.
@@ -113,11 +142,12 @@ internal static class PlacementPlanner
             range.Id,
             RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start),
             [.. (snapshot.FindMove(range.Id)?.Incoming ?? range.Replicas).Select(replica => replica.Node).OrderBy(snapshot.Lost.Contains)])).ToList();
-
-        // The few replicas of the meta range are the way to everything else: they move only when they must.
-        var targets = spreads
-            ? TargetPlacement.Spread(ring, places, keyspace.ReplicationFactor)
-            : [.. places.Select(place => TargetPlacement.Keep(ring, place, keyspace.ReplicationFactor))];
+        var targets = spreading switch
+        {
+            Spreading.All => TargetPlacement.Spread(ring, places, keyspace.ReplicationFactor),
+            Spreading.Leaders => TargetPlacement.SpreadLeaders(ring, places, keyspace.ReplicationFactor),
+            _ => [.. places.Select(place => TargetPlacement.Keep(ring, place, keyspace.ReplicationFactor))],
+        };
         for (var i = 0; i < map.Ranges.Count; i++)
         {
             var (range, target) = (map.Ranges[i], targets[i]);
@@ -137,6 +167,18 @@ internal static class PlacementPlanner
         bool IsWrong(RangeDescriptor range, int factor) => snapshot.FindMove(range.Id) is not { IsReached: false }
             && (range.Replicas.Length > factor || (range.Replicas.Length < factor && range.Replicas.Length < nodes.GetValueOrDefault(snapshot.FindNode(range.Replicas[0].Node)?.Region ?? "")));
     }
+
+    /// <summary>
+    /// Keyspaces that ask for fewer than three replicas, though there are three nodes. Databases of earlier versions do not record whether one replica was the
+    /// default or was asked for, so an operator decides.
+    /// </summary>
+    public static IEnumerable<string> FindFewReplicas(MetaSnapshot snapshot) => snapshot.Rings.Values.All(ring => ring.Nodes.Count < KeyspaceRules.DefaultReplicationFactor)
+        ? []
+        : snapshot.KeyspaceRows
+            .Select(row => row.Keyspace)
+            .Where(keyspace => keyspace is { IsSystem: false, HasDefaultReplicationFactor: false, ReplicationFactor: < KeyspaceRules.DefaultReplicationFactor })
+            .Select(keyspace => keyspace.Name)
+            .Order(StringComparer.Ordinal);
 
     private static bool TakesRanges(NodeRow node, IReadOnlySet<string> lost) => node.State == NodeState.Active && !lost.Contains(node.Name);
 }

@@ -1,29 +1,43 @@
+using GrainDb.Engine.Replication;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Topology;
 
-/// <summary>How large all ranges are, as far as their nodes tell.</summary>
-internal sealed class RangeSizes(IClusterView view)
+/// <summary>How large the ranges are, as far as their nodes tell, and how long it takes to move them.</summary>
+internal sealed class RangeSizes(MetaCache meta, LiveNodes live, IGrainFactory grains, ReplicationOptions options, TimeProvider time)
 {
-    /// <returns>A range of which nobody tells has no size. The answer is empty where the nodes cannot be asked: a move does not wait for a forecast.</returns>
+    /// <summary>What a move adds to an operation besides its bytes: rows of the meta range, the change of voters, a hand-over. Several run at a time.</summary>
+    private const double SecondsPerMove = 0.25;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <returns>The size of each range at the first of its nodes that answers. If none does, the range has no size: a move does not wait for a forecast.</returns>
     public async Task<Func<RangeId, RangeSize>> AskAsync(CancellationToken cancellationToken)
+    {
+        var answers = await Task.WhenAll(live.Names().Where(Measures).Select(name => AskAsync(name, cancellationToken)));
+        var replicas = answers.SelectMany(sizes => sizes).ToLookup(size => size.Replica);
+        return range => meta.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null) is { } found
+            ? new RangeSize(found.Keys, found.Bytes)
+            : default;
+    }
+
+    /// <summary>About how long it takes to move replicas of these sizes, if clients do not slow the moves down.</summary>
+    public double ForecastSeconds(IEnumerable<long?> bytes) => Math.Ceiling(bytes.Sum(each => SecondsPerMove + ((double)(each ?? 0) / options.MaxSnapshotBytesPerSecond)));
+
+    private bool Measures(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.SplitsRanges };
+
+    private async Task<ReplicaSize[]> AskAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return Of(await view.GetRangesAsync(keyspace: null, unhealthyOnly: false, cancellationToken));
+            return await grains.GetGrain<INodeGrain>(name).MeasureAsync().WaitAsync(Patience, time, cancellationToken);
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {
-            return _ => default;
+            return [];
         }
     }
-
-    public static Func<RangeId, RangeSize> Of(IEnumerable<RangeStatus> ranges)
-    {
-        var known = ranges.ToDictionary(range => range.Descriptor.Id, range => new RangeSize(Known(range.Keys), Known(range.Bytes)));
-        return range => known.GetValueOrDefault(range);
-    }
-
-    private static long? Known(long figure) => figure < 0 ? null : figure;
 }

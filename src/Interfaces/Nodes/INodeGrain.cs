@@ -83,4 +83,8 @@ public interface INodeGrain : IGrainWithStringKey
     /// <summary>Lists this node's replicas. Does not open idle ones.</summary>
     [Alias("report"), ResponseTimeout("00:00:05")]
     Task<NodeReport> ReportAsync();
+
+    /// <summary>Tells the sizes of this node's replicas. Does not open idle ones.</summary>
+    [Alias("measure"), ResponseTimeout("00:00:05")]
+    Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);
 }

@@ -79,3 +79,10 @@ public sealed record ReplicaReport
 /// <param name="Replicas">Every replica in its manifest.</param>
 [GenerateSerializer, Immutable, Alias("graindb.node-report")]
 public sealed record NodeReport([property: Id(0)] string Incarnation, [property: Id(1)] ReplicaReport[] Replicas);
+
+/// <summary>How large a replica is.</summary>
+/// <param name="Replica">The replica's id.</param>
+/// <param name="Keys">Keys with a retained version; null while the replica is not in memory.</param>
+/// <param name="Bytes">About how many bytes a new replica needs of it.</param>
+[GenerateSerializer, Immutable, Alias("graindb.replica-size")]
+public sealed record ReplicaSize([property: Id(0)] Guid Replica, [property: Id(1)] long? Keys, [property: Id(2)] long Bytes);

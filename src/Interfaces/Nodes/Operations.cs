@@ -3,7 +3,7 @@ namespace GrainDb.Interfaces.Nodes;
 /// <summary>Why ranges change their nodes.</summary>
 public enum OperationKind : byte
 {
-    /// <summary>Nodes joined, or came back: each gets its share by weight.</summary>
+    /// <summary>Nodes joined or came back, or ranges were split: each node gets its share by weight.</summary>
     Rebalance,
 
     /// <summary>A node got another weight.</summary>
@@ -26,6 +26,9 @@ public enum OperationKind : byte
 
     /// <summary>A keyspace gets another number of replicas.</summary>
     Replication,
+
+    /// <summary>A range was split. The operation is shown when that is done.</summary>
+    Split,
 }
 
 /// <summary>How far an operation, or one of its moves, has come.</summary>
@@ -74,7 +77,14 @@ public sealed record OperationView(
     IReadOnlyList<MoveView> Moves,
     long ForecastBytes,
     long MovedBytes,
-    string? WaitingFor);
+    string? WaitingFor)
+{
+    /// <summary>About how long the moves that are not done still take, if clients do not slow them down; null when it has ended, or waits for something.</summary>
+    public double? SecondsLeft { get; init; }
+
+    /// <summary>The id of the operation that shows the split from which a range came.</summary>
+    public static string IdOfSplit(Ranges.RangeId newRange) => $"split-{newRange}";
+}
 
 /// <summary>Changes which nodes hold the ranges. Failures are <see cref="Errors.GrainDbException"/>.</summary>
 public interface IClusterTopology

@@ -84,4 +84,8 @@ public sealed record RangeStatus
     /// <summary>The part of all requests that <see cref="HotKey"/> has.</summary>
     [Id(11)]
     public double HotKeyShare { get; init; }
+
+    /// <summary>In a list of ranges: whether its keyspace asks for fewer than three replicas, though there are three nodes.</summary>
+    [Id(12)]
+    public bool HasFewReplicas { get; init; }
 }

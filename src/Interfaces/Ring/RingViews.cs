@@ -22,7 +22,19 @@ public enum NodeState : byte
 /// <param name="VirtualNodes">Positions on the ring.</param>
 /// <param name="Share">Exact fraction of the hash space whose primary it is.</param>
 /// <param name="State">Topology state.</param>
-public sealed record RingNodeView(string Name, double Weight, int VirtualNodes, double Share, NodeState State);
+public sealed record RingNodeView(string Name, double Weight, int VirtualNodes, double Share, NodeState State)
+{
+    /// <summary>What the node really holds; null in a plan.</summary>
+    public NodeHoldings? Holds { get; init; }
+}
+
+/// <summary>The replicas that a node holds.</summary>
+/// <param name="Ranges">Their number.</param>
+/// <param name="Keys">Keys of those ranges that are in memory.</param>
+/// <param name="Bytes">Bytes, also of idle ranges.</param>
+/// <param name="KeysShare">Its fraction of the keys that the nodes of its ring hold.</param>
+/// <param name="BytesShare">Its fraction of their bytes.</param>
+public sealed record NodeHoldings(int Ranges, long Keys, long Bytes, double KeysShare, double BytesShare);
 
 /// <summary>One region's ring.</summary>
 /// <param name="Name">Region.</param>
@@ -84,8 +96,16 @@ public sealed record RingPlanRequest(
 /// <param name="From">The node that loses the replica; null when the range only gains one.</param>
 /// <param name="To">The node that gets the replica; null when the range only loses one.</param>
 /// <param name="Keys">Keys of the range; null when it is not in memory.</param>
-/// <param name="Bytes">Bytes of the range; null when it is not in memory.</param>
+/// <param name="Bytes">Bytes that a new replica needs; null when no node of the range answers.</param>
 public sealed record PlannedMove(long Range, string? From, string? To, long? Keys, long? Bytes);
+
+/// <summary>All replicas that a plan moves from one node to another.</summary>
+/// <param name="From">The node that loses them; null when the ranges only gain a replica.</param>
+/// <param name="To">The node that gets them; null when the ranges only lose a replica.</param>
+/// <param name="Ranges">Their number.</param>
+/// <param name="Keys">Keys, as far as they are known.</param>
+/// <param name="Bytes">Bytes, as far as they are known.</param>
+public sealed record PlannedPair(string? From, string? To, int Ranges, long Keys, long Bytes);
 
 /// <summary>The part of the hash space whose primary changes from one node to another.</summary>
 /// <param name="From">Old primary.</param>
@@ -112,4 +132,11 @@ public sealed record RingPlanView(
     IReadOnlyList<PlannedMove> Moves,
     RingPlanFractions Fractions,
     RingView Before,
-    RingView After);
+    RingView After)
+{
+    /// <summary>The moves added up for each pair of nodes, most bytes first.</summary>
+    public IReadOnlyList<PlannedPair> Pairs { get; init; } = [];
+
+    /// <summary>About how long the moves take, if clients do not slow them down.</summary>
+    public double ForecastSeconds { get; init; }
+}

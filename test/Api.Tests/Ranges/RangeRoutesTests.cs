@@ -101,12 +101,13 @@ public sealed class RangeRoutesTests : IAsyncLifetime
     [Theory]
     [InlineData("", "middle")]
     [InlineData("{}", "middle")]
-    [InlineData("""{"key":"käse"}""", "käse")]
-    [InlineData("""{"key64":"YWI"}""", "ab")]
+    [InlineData("""{"at":"käse"}""", "käse")]
+    [InlineData("""{"at64":"YWI"}""", "ab")]
     public async Task A_range_is_split_at_a_key_or_in_the_middle(string body, string at)
     {
         var response = body.Length == 0 ? await _server.SendAsync(HttpMethod.Post, "/v1/ranges/19/split") : await SplitAsync("19", body);
-        Assert.Equal("""{"range":19,"newRange":99}""", (await ApiServer.ReadJsonAsync(response)).GetRawText());
+        Assert.Equal((HttpStatusCode.Accepted, "/v1/operations/split-99"), (response.StatusCode, $"{response.Headers.Location}"));
+        Assert.Equal("""{"id":"split-99","kind":"split","state":"done","range":19,"newRange":99}""", await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
         Assert.Equal(at, _server.Cluster.LastSplit);
     }
 
@@ -115,9 +116,9 @@ public sealed class RangeRoutesTests : IAsyncLifetime
     {
         await Problems.AssertIsAsync(await SplitAsync("x", "{}"), ErrorCode.RangeNotFound);
         await Problems.AssertIsAsync(await SplitAsync("98", "{}"), ErrorCode.RangeNotFound);
-        foreach (var body in new[] { "[]", """{"at":"m"}""", """{"key":"a","key64":"Yg"}""" })
+        foreach (var body in new[] { "[]", """{"where":"m"}""", """{"at":"a","at64":"Yg"}""" })
             await Problems.AssertIsAsync(await SplitAsync("19", body), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await SplitAsync("19", """{"key":""}"""), ErrorCode.InvalidKey);
+        await Problems.AssertIsAsync(await SplitAsync("19", """{"at":""}"""), ErrorCode.InvalidKey);
         Assert.Null(_server.Cluster.LastSplit);
     }
 

@@ -18,7 +18,7 @@ public sealed class RingRoutesTests : IAsyncLifetime
         Assert.Equal(3, region.GetProperty("version").GetInt64());
         Assert.Equal(150, region.GetProperty("virtualNodesPerUnit").GetInt32());
         var node = region.GetProperty("nodes")[1];
-        Assert.Equal("""{"name":"node2","weight":1.5,"virtualNodes":225,"share":0.6,"state":"joining"}""", node.GetRawText());
+        Assert.Equal("""{"name":"node2","weight":1.5,"virtualNodes":225,"share":0.6,"state":"joining","holds":null}""", node.GetRawText());
     }
 
     [Fact]

@@ -3,6 +3,8 @@ using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Topology;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -52,9 +54,18 @@ internal static class TestedCluster
                     silo.Services.AddSingleton<IResolutions>(services => services.GetRequiredService<GatedDecisions>());
                     if (buriesFast)
                         silo.Configure<ClusterMembershipOptions>(BuryFast);
+
+                    // The first placement of a cluster would come in the middle of a test. A test that wants the balancer sets the time, and waits for it.
+                    silo.Services.Node.BalanceAfter = TimeSpan.MaxValue;
                     configure(name, silo.Services);
                 },
             });
+    }
+
+    extension(IServiceCollection services)
+    {
+        /// <summary>The settings of a node that is about to start.</summary>
+        public NodeOptions Node => (NodeOptions)services.Last(service => service.ServiceType == typeof(NodeOptions)).ImplementationInstance!;
     }
 
     extension(GrainDbCluster cluster)
@@ -79,6 +90,11 @@ internal static class TestedCluster
         /// <summary>Whether a node logged an event of this id whose text has these words.</summary>
         public bool HasLogged(int node, int id, params string[] words) =>
             cluster.Nodes[node].Events.Events.Any(entry => entry.Id == id && Array.TrueForAll(words, word => entry.Message.Contains(word, StringComparison.Ordinal)));
+
+        /// <summary>Waits until the balancer has placed all ranges for the nodes that there are, and the ranges have arrived.</summary>
+        public Task UntilBalancedAsync() => cluster.UntilAsync(async () =>
+            await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken) is { Balancer.SplitKeyspaces: null, Moves: [] } snapshot
+            && snapshot.Balancer.Basis == PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost));
 
         /// <summary>Stops a node as an operator would.</summary>
         public Task StopAsync(int node) => cluster.StopAsync(cluster.Nodes[node]);

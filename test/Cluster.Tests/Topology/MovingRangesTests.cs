@@ -27,11 +27,8 @@ public sealed class MovingRangesTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: true, static (_, services) =>
-        {
-            var node = (NodeOptions)services.Last(service => service.ServiceType == typeof(NodeOptions)).ImplementationInstance!;
-            (node.DeadNodeTimeout, node.BalanceAfter) = (TimeSpan.FromSeconds(1), TimeSpan.Zero);
-        });
+        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: false, static (_, services) =>
+            (services.Node.DeadNodeTimeout, services.Node.BalanceAfter) = (TimeSpan.FromSeconds(1), TimeSpan.Zero));
         var wanted = new KeyspaceDescriptor { Name = "shop", Partitioning = KeyspacePartitioning.Hash, Partitions = 6, ReplicationFactor = 3 };
         await _cluster.Keyspaces(0).CreateAsync(wanted, CancellationToken);
         _eventual = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);
@@ -40,6 +37,8 @@ public sealed class MovingRangesTests : IAsyncLifetime
             Assert.Null((await _cluster.PutAsync(i % 4, "shop", $"k{i}", $"v{i}")).Failure);
             Assert.Null((await _eventual.PutAsync(i % 4, $"k{i}", $"v{i}")).Failure);
         }
+
+        await _cluster.UntilBalancedAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -65,7 +64,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
     [Fact]
     public async Task A_lost_node_is_replaced_and_can_be_removed_while_it_is_down()
     {
-        _cluster.Crash(Last);
+        await _cluster.KillAsync(_cluster.Nodes[Last]);
         await _cluster.UntilAsync(async () => (await HeldAsync()).Ranges == 0);
         await AssertAllThereAsync(0);
         await _cluster.UntilAgreedAsync("wide");
@@ -81,6 +80,8 @@ public sealed class MovingRangesTests : IAsyncLifetime
         var plan = await _cluster.View(0).PlanAsync(wish, CancellationToken);
         var outdated = await _cluster.View(0).PlanAsync(wish, CancellationToken);
         Assert.NotEmpty(plan.Moves);
+        Assert.Equal((plan.Moves.Count, plan.Moves.Sum(move => move.Bytes!.Value)), (plan.Pairs.Sum(pair => pair.Ranges), plan.Pairs.Sum(pair => pair.Bytes)));
+        Assert.InRange(plan.ForecastSeconds, 1, plan.Moves.Count);
         var done = await DoneAsync(await Topology.CommitPlanAsync(plan.Id, CancellationToken));
         Assert.Equal(plan.Moves.Select(move => move.Range).Distinct().Order(), done.Moves.Select(move => move.Range));
         Assert.Equal(done.Id, (await Topology.CommitPlanAsync(plan.Id, CancellationToken)).Id); // the same request again

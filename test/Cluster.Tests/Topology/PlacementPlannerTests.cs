@@ -35,14 +35,31 @@ public sealed class PlacementPlannerTests
     private static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, bool spreads = true) =>
         PlacementPlanner.Plan(snapshot, nodes, spreads, _ => default);
 
-    [Fact]
-    public void A_fourth_node_gets_a_quarter_and_nothing_moves_between_the_others()
+    [Theory]
+    [InlineData(1)] // with three, the old nodes have every range and could not get one
+    [InlineData(3)]
+    public void A_fourth_node_gets_a_quarter_and_nothing_moves_between_the_others(int replicas)
     {
-        var snapshot = Cluster(nodes: 4, ranges: 40, replicas: 3);
+        var snapshot = Cluster(nodes: 4, ranges: 40, replicas);
         var plan = Plan(snapshot, snapshot.Nodes);
         Assert.All(plan.Ranges.Where(planned => planned.Moves), planned => Assert.Equal(["node4"], planned.To));
         var leads = snapshot.Ranges.CountBy(range => plan.Ranges.FirstOrDefault(planned => planned.Range == range)?.Target[0] ?? range.Replicas[0].Node);
         Assert.All(leads, node => Assert.Equal(10, node.Value));
+    }
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(6)]
+    public void After_splits_all_nodes_get_their_share_of_that_keyspace_alone(int nodes)
+    {
+        var snapshot = Cluster(nodes, ranges: 12, replicas: 3);
+        Assert.Empty(PlacementPlanner.PlanAfterSplits(snapshot, ["other"], _ => default).Ranges);
+
+        var plan = PlacementPlanner.PlanAfterSplits(snapshot, ["shop"], _ => default);
+
+        var targets = snapshot.Ranges.Select(range => plan.Ranges.FirstOrDefault(planned => planned.Range == range)?.Target ?? [.. range.Nodes]).ToList();
+        Assert.All(targets.CountBy(target => target[0]), node => Assert.Equal(12 / nodes, node.Value));
+        Assert.All(targets.SelectMany(target => target).CountBy(name => name), node => Assert.Equal(36 / nodes, node.Value));
     }
 
     [Fact]

@@ -152,6 +152,15 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <summary>Bytes logged since it was opened.</summary>
     public long LoggedBytes => _log.Counters.Bytes;
 
+    (long? Keys, long Bytes) ILoggedReplica.Size
+    {
+        get
+        {
+            var figures = GetFigures();
+            return (figures.Keys, figures.Bytes);
+        }
+    }
+
     long ILoggedReplica.AllocatedBytes => GetFigures().AllocatedBytes;
 
     /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>
