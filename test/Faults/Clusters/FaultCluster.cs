@@ -91,16 +91,16 @@ internal sealed class FaultCluster : IAsyncDisposable
             : throw new InvalidOperationException($"{path}: {await answer.Content.ReadAsStringAsync(cancellationToken)}");
     }
 
-    /// <summary>Waits until an operation that this finds is done.</summary>
+    /// <summary>Waits until the cluster shows such an operation.</summary>
     /// <returns>The operation; null when the time was up.</returns>
-    public async Task<OperationSight?> DoneAsync(Func<OperationSight, bool> which, CancellationToken cancellationToken)
+    public async Task<OperationSight?> FindOperationAsync(Func<OperationSight, bool> which, CancellationToken cancellationToken)
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
         while (waited.Elapsed < Hanging.Limit)
         {
             var operations = _nodes.FirstOrDefault(node => node.IsRunning) is { } through ? await AskAsync<OperationSightList>(through, "/v1/operations", cancellationToken) : null;
-            if (operations?.Operations.FirstOrDefault(operation => which(operation) && operation.State == "done") is { } done)
-                return done;
+            if (operations?.Operations.FirstOrDefault(which) is { } found)
+                return found;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
         }
 
@@ -114,8 +114,11 @@ internal sealed class FaultCluster : IAsyncDisposable
     public IReadOnlyList<ClusterNode> Others(ClusterNode node) => [.. Nodes.Where(other => other != node)];
 
     /// <summary>The ranges of the keyspace as one node sees them; null when it does not answer.</summary>
-    public async Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, CancellationToken cancellationToken) =>
-        (await AskAsync<RangeSightList>(through, $"/v1/ranges?keyspace={Keyspace}", cancellationToken))?.Ranges;
+    public Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, CancellationToken cancellationToken) => LookAsync(through, Keyspace, cancellationToken);
+
+    /// <summary>The same of another keyspace.</summary>
+    public async Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, string keyspace, CancellationToken cancellationToken) =>
+        (await AskAsync<RangeSightList>(through, $"/v1/ranges?keyspace={keyspace}", cancellationToken))?.Ranges;
 
     /// <summary>The node that leads most ranges.</summary>
     public async Task<ClusterNode> LeaderAsync(CancellationToken cancellationToken)

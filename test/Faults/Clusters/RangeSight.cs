@@ -1,7 +1,7 @@
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>A range as <c>GET /v1/ranges</c> shows it; what the tests look at.</summary>
-internal sealed record RangeSight(long Id, string? Start, string? Leader, ulong Epoch, IReadOnlyList<ReplicaSight> Replicas)
+internal sealed record RangeSight(long Id, string? Start, string? Leader, ulong Epoch, IReadOnlyList<ReplicaSight> Replicas, long? Bytes)
 {
     /// <summary>A leader, and as many replicas as there should be, all of them up to date.</summary>
     public bool IsWhole(int replicationFactor) =>

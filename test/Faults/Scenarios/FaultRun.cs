@@ -97,6 +97,16 @@ internal sealed class FaultRun : IAsyncDisposable
         Promised.Within(WholeAgainWithin + StalledSince(since), took, $"{what}: being whole again");
     }
 
+    /// <summary>Waits until such an operation is done; says when.</summary>
+    public async Task<OperationSight> DoneAsync(Func<OperationSight, bool> which)
+    {
+        var since = History.Now;
+        var done = await Cluster.FindOperationAsync(operation => which(operation) && operation.State == "done", _cancellationToken);
+        Assert.True(done is not null, "the ranges do not arrive");
+        Report.Say($"{done.Kind}: {done.Moves.Count} ranges moved in {(History.Now - since).TotalMilliseconds:0} ms, with {done.MovedBytes} bytes of {done.ForecastBytes} forecast");
+        return done;
+    }
+
     /// <summary>Waits until the load has brought something about.</summary>
     public async Task UntilAsync(Func<bool> happened, string what)
     {

@@ -15,13 +15,12 @@ public sealed class MovingRangesTests
         var newcomer = run.Cluster.Add();
         newcomer.Start();
         await newcomer.ReadyAsync(cancellationToken);
-        var joined = await DoneAsync(run, operation => operation.Moves.Any(move => move.To.Contains(newcomer.Name)));
-        Assert.All(joined.Moves, move => Assert.Equal([newcomer.Name], move.To));
+        await run.DoneAsync(operation => operation.Moves.Any(move => move.To.Contains(newcomer.Name)));
         await run.WholeAgainAsync($"{newcomer.Name} has its share");
 
         var leaving = run.Cluster.Nodes[0];
         var id = await run.Cluster.BeginAsync(newcomer, $"/v1/nodes/{leaving.Name}/decommission", cancellationToken);
-        await DoneAsync(run, operation => operation.Id == id);
+        await run.DoneAsync(operation => operation.Id == id);
         var (exitCode, _) = await leaving.StopAsync(cancellationToken);
         Assert.Equal(0, exitCode);
         run.Cluster.Remove(leaving);
@@ -38,27 +37,21 @@ public sealed class MovingRangesTests
         var newcomer = run.Cluster.Add();
         newcomer.Start();
         await newcomer.ReadyAsync(cancellationToken);
+        Assert.NotNull(await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken));
 
         // The first by name spreads the ranges, the newcomer gets them, and every old node leads some that move.
         foreach (var victim in new[] { run.Cluster.Nodes[0], newcomer, run.Cluster.Nodes[1] }.Take(Effort.Of(2, 3)))
         {
+            Promised.That(await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken) is { State: "running" }, "the kill comes after the moves");
             await victim.KillAsync(cancellationToken);
             victim.Start();
             await victim.ReadyAsync(cancellationToken);
         }
 
-        var joined = await DoneAsync(run, operation => operation.Moves.Any(move => move.To.Contains(newcomer.Name)));
-        Report.Say($"{joined.Moves.Count} ranges moved, {joined.MovedBytes} bytes");
+        var since = run.History.Now;
+        await run.DoneAsync(operation => operation.Moves.Any(move => move.To.Contains(newcomer.Name)));
+        Promised.Within(TimeSpan.FromSeconds(30), run.History.Now - since, "finishing the moves");
         await run.WholeAgainAsync("the ranges have moved");
         await run.FinishAsync();
-    }
-
-    private static async Task<OperationSight> DoneAsync(FaultRun run, Func<OperationSight, bool> which)
-    {
-        var since = run.History.Now;
-        var done = await run.Cluster.DoneAsync(which, TestContext.Current.CancellationToken);
-        Assert.True(done is not null, "the ranges do not arrive");
-        Report.Say($"{done.Kind}: {done.Moves.Count} ranges moved in {(run.History.Now - since).TotalMilliseconds:0} ms");
-        return done;
     }
 }

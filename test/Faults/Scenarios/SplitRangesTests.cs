@@ -1,6 +1,7 @@
 using System.Net;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
+using GrainDb.Faults.Transactions;
 using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
@@ -26,6 +27,20 @@ public sealed class SplitRangesTests
         await run.FinishWithoutFailedRequestAsync();
     }
 
+    [LongFact]
+    public async Task Transactions_over_the_cuts_show_no_anomaly_and_leave_no_intent()
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 2 }, new LoopbackNetwork(), null, cancellationToken);
+        await using var transactions = await TransactionRun.StartAsync(run, clients: 16, ClientPatience.Unhurried, cancellationToken);
+
+        for (var split = 0; split < Splits; split++)
+            await SplitAsync(run, split, split % 5 == 4 ? TransactionLoad.Lists : TransactionLoad.Bank);
+
+        await transactions.FinishAsync(cancellationToken);
+        await run.FinishAsync();
+    }
+
     [Fact]
     public async Task Nodes_that_are_killed_while_ranges_are_split_lose_nothing_and_the_splits_end()
     {
@@ -48,21 +63,21 @@ public sealed class SplitRangesTests
     }
 
     /// <summary>Asks for a split of some range until one is split. Another attempt is due when a node is down, or the range has just been split.</summary>
-    private static async Task SplitAsync(FaultRun run, int number)
+    private static async Task SplitAsync(FaultRun run, int number, string keyspace = FaultCluster.Keyspace)
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var since = run.History.Now;
         for (var answer = "nobody answered"; ; await Task.Delay(50, cancellationToken)) // between two questions to other processes
         {
             Assert.True(run.History.Now - since < Hanging.Limit, $"no range is split: {answer}");
-            if (run.Cluster.Nodes.FirstOrDefault(node => node.IsRunning) is not { } through || await run.Cluster.LookAsync(through, cancellationToken) is not { } ranges)
+            if (run.Cluster.Nodes.FirstOrDefault(node => node.IsRunning) is not { } through || await run.Cluster.LookAsync(through, keyspace, cancellationToken) is not { } ranges)
                 continue;
             var range = ranges[number % ranges.Count];
             try
             {
                 using var split = await run.Cluster.Http.PostAsync(new Uri($"{through.Url}/v1/ranges/{range.Id}/split"), content: null, cancellationToken);
                 answer = await split.Content.ReadAsStringAsync(cancellationToken);
-                if (split.StatusCode == HttpStatusCode.OK)
+                if (split.StatusCode == HttpStatusCode.Accepted)
                     break;
                 number++;
             }

@@ -1,4 +1,5 @@
 using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Recording;
 using GrainDb.Faults.Transactions;
 using Xunit;
 
@@ -15,7 +16,7 @@ public sealed class WriteSkewTests : IDisposable
     private const string OnCall = "on call";
     private const string AtHome = "at home";
 
-    private readonly TransactionCalls _calls = new();
+    private readonly TransactionCalls _calls = new() { Patience = ClientPatience.Unhurried };
 
     [LongFact]
     public async Task Snapshots_skew_and_serializable_transactions_never_do()

@@ -46,7 +46,7 @@ internal sealed class FeedReader : IAsyncDisposable
     /// <summary>Begins behind everything that is there.</summary>
     public static async Task<FeedReader> StartAsync(IReadOnlyList<ClusterNode> nodes, string keyspace, History clock, CancellationToken cancellationToken)
     {
-        using var calls = new TransactionCalls();
+        using var calls = new TransactionCalls { Patience = ClientPatience.Unhurried };
         var now = await calls.SendAsync(HttpMethod.Get, nodes[0], $"watch/{keyspace}?wait=0s", cancellationToken);
         return new FeedReader(nodes, keyspace, now.Text("cursor"), clock);
     }

@@ -27,10 +27,12 @@ internal sealed class TransactionCalls : IDisposable
 
     public TransactionCalls() => _http = new HttpClient(_connections) { Timeout = Timeout.InfiniteTimeSpan };
 
+    public ClientPatience Patience { get; set; } = ClientPatience.Default;
+
     public async Task<Answer> SendAsync(HttpMethod method, ClusterNode node, string path, string? body, string? idempotencyKey, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(method, new Uri($"{node.Url}/v1/{path}"));
-        request.Headers.TryAddWithoutValidation("GrainDb-Timeout", ClientPatience.Default.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
+        request.Headers.TryAddWithoutValidation("GrainDb-Timeout", Patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
         if (idempotencyKey is not null)
             request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
         // .NET's client sends a POST without a body again by itself when the connection ends before the answer, and then says that it could not connect: the first may have been served.
@@ -39,7 +41,7 @@ internal sealed class TransactionCalls : IDisposable
         if (body is not null)
             request.Content = new StringContent(body, Encoding.UTF8, body.StartsWith('{') ? "application/json" : "text/plain");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(ClientPatience.Default.Client);
+        limit.CancelAfter(Patience.Client);
         try
         {
             using var answer = await _http.SendAsync(request, limit.Token);

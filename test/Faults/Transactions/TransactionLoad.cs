@@ -63,6 +63,9 @@ internal sealed class TransactionLoad : IAsyncDisposable
     /// <summary>How often each kind of answer was given.</summary>
     public string Summary => string.Join(", ", _answers.OrderByDescending(answer => answer.Value).Select(answer => $"{answer.Value} x {answer.Key}"));
 
+    /// <summary>The kinds of answers that were given.</summary>
+    public IEnumerable<string> Answers => _answers.Keys;
+
     public int TimesSaid(string answer) => _answers.GetValueOrDefault(answer);
 
     /// <summary>Creates the keyspaces, and gives every account its money.</summary>
