@@ -76,6 +76,7 @@ internal sealed class ClockWatch(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         _saved = ClockFile.TryLoad(storage.Files, node.DataDirectory);
+        using var looks = new SharedTimer(IntervalAtStart, clocks);
         while (!stopping.IsCancellationRequested)
         {
             var began = clocks.GetTimestamp();
@@ -87,9 +88,10 @@ internal sealed class ClockWatch(
 
             if (time.IsSettled)
                 Save();
+            looks.Period = time.IsSettled ? LookInterval : IntervalAtStart;
             do
-                await Task.Delay(time.IsSettled ? LookInterval : IntervalAtStart, clocks, stopping);
-            while (time.IsSettled && clocks.GetElapsedTime(began) < Interval && !_agreement.AreTimestampsApart && !HasJumped());
+                await looks.WaitForNextTickAsync(stopping);
+            while (time.IsSettled && clocks.GetElapsedTime(began) < Interval - (LookInterval / 2) && !_agreement.AreTimestampsApart && !HasJumped());
         }
     }
 

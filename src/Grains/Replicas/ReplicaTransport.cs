@@ -20,7 +20,13 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
     public IReplicaTransport Of(RangeId range) => new OfRange(this, range);
 
     private Heartbeats HeartbeatsTo(string node) =>
-        _heartbeats.GetOrAdd(node, name => new Heartbeats(() => live.Find(name) is null ? null : grains.GetGrain<INodeGrain>(name)));
+        _heartbeats.GetOrAdd(node, NewHeartbeats);
+
+    private Heartbeats NewHeartbeats(string node)
+    {
+        var grain = grains.GetGrain<INodeGrain>(node);
+        return new Heartbeats(() => live.Find(node) is null ? null : grain);
+    }
 
     private sealed class OfRange(ReplicaTransport transport, RangeId range) : IReplicaTransport
     {

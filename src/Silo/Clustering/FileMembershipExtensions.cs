@@ -6,7 +6,10 @@ namespace GrainDb.Silo.Clustering;
 public static class FileMembershipExtensions
 {
     /// <summary>Uses a membership table in <paramref name="directory"/>, which the processes of this host share.</summary>
-    public static ISiloBuilder UseFileMembership(this ISiloBuilder silo, string directory)
+    /// <param name="silo">The silo.</param>
+    /// <param name="directory">The table's directory.</param>
+    /// <param name="hasOtherProcesses">False if all silos are in this process. Then none can end without the others, and nothing watches for that.</param>
+    public static ISiloBuilder UseFileMembership(this ISiloBuilder silo, string directory, bool hasOtherProcesses)
     {
         ArgumentNullException.ThrowIfNull(silo);
         silo.Services.AddSingleton(new SiloLiveness(directory));
@@ -23,7 +26,8 @@ public static class FileMembershipExtensions
             TimeProvider.System,
             services.GetRequiredService<ILogger<SiloDeathWatch>>()));
         silo.Services.AddSingleton(services => new MembershipTurn(directory, TimeProvider.System, services.GetRequiredService<ILogger<MembershipTurn>>()));
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<SiloDeathWatch>());
+        if (hasOtherProcesses)
+            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<SiloDeathWatch>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<MembershipTurn>());
         return silo;
     }

@@ -13,6 +13,9 @@ namespace GrainDb.Silo.Clustering;
 /// <param name="Membership">The membership table.</param>
 public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort, int GatewayPort, string ClusterId, MembershipChoice Membership)
 {
+    /// <summary>Whether all nodes of the cluster are in this process.</summary>
+    public bool IsEmbedded { get; init; }
+
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
     /// <param name="options">The settings.</param>
     /// <param name="size">Of an embedded cluster; null for a single node.</param>
@@ -47,7 +50,8 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
             ports[index],
             GatewayPort: 0,
             options.ClusterId,
-            new MembershipChoice.InDirectory(EmbeddedMembershipDirectory(options)))).ToList();
+            new MembershipChoice.InDirectory(EmbeddedMembershipDirectory(options)))
+        { IsEmbedded = true }).ToList();
     }
 
     public static string EmbeddedMembershipDirectory(EmbeddedOptions options)

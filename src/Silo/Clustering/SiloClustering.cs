@@ -28,6 +28,9 @@ public static class SiloClustering
     /// <summary>Timeout of calls. Not shorter than the longest timeout of a request, 60 s.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>By default each silo tells all others its load every second. No grain of ours is placed by load.</summary>
+    private static readonly TimeSpan LoadReportInterval = TimeSpan.FromSeconds(30);
+
     public static ISiloBuilder AddGrainDbClustering(this ISiloBuilder silo, NodePlan plan)
     {
         ArgumentNullException.ThrowIfNull(silo);
@@ -60,13 +63,14 @@ public static class SiloClustering
                 options.IAmAliveTablePublishTimeout = ExternalHeartbeat;
         });
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = ResponseTimeout);
+        silo.Configure<DeploymentLoadPublisherOptions>(options => options.DeploymentLoadPublisherRefreshTime = LoadReportInterval);
         silo.UseSiloMetadata(new Dictionary<string, string>
         {
             ["region"] = plan.Node.Region,
             ["weight"] = plan.Node.Weight.ToString("R", CultureInfo.InvariantCulture),
         });
         AddDirectory(silo);
-        AddMembership(silo, plan.Membership);
+        AddMembership(silo, plan);
         return silo;
     }
 
@@ -80,12 +84,12 @@ public static class SiloClustering
         silo.Configure<GrainDirectoryOptions>(options => (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize));
     }
 
-    private static void AddMembership(ISiloBuilder silo, MembershipChoice membership)
+    private static void AddMembership(ISiloBuilder silo, NodePlan plan)
     {
-        switch (membership)
+        switch (plan.Membership)
         {
             case MembershipChoice.InDirectory(var directory):
-                silo.UseFileMembership(directory);
+                silo.UseFileMembership(directory, hasOtherProcesses: !plan.IsEmbedded);
                 break;
             case MembershipChoice.InPostgres(var connection):
                 silo.UseAdoNetClustering(options => (options.Invariant, options.DataSource) = ("Npgsql", PostgresMembership.Connect(connection)));
@@ -94,10 +98,10 @@ public static class SiloClustering
                 silo.UseRedisClustering(options => options.ConfigurationOptions = RedisMembership.Options(connection));
                 break;
             default:
-                throw new ArgumentOutOfRangeException(nameof(membership));
+                throw new ArgumentOutOfRangeException(nameof(plan));
         }
 
-        AddOneNodePerName(silo.Services, isProcessKnown: membership is MembershipChoice.InDirectory);
+        AddOneNodePerName(silo.Services, isProcessKnown: plan.Membership is MembershipChoice.InDirectory);
     }
 
     /// <summary>Wraps the membership table in <see cref="OneNodePerName"/>.</summary>
