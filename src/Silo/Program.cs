@@ -1,7 +1,11 @@
+using GrainDb.Cli;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Hosting;
+
+if (Verbs.Match(args))
+    return await Verbs.RunAsync(args);
 
 try
 {

@@ -1,0 +1,44 @@
+using System.CommandLine;
+using GrainDb.Cli.Running;
+
+namespace GrainDb.Cli.Data;
+
+internal sealed class DeleteVerb : KeyspaceVerb
+{
+    private readonly Argument<string> _key = KeyArgument();
+    private readonly Option<string> _ifVersion = OptionTypes.Text("--if-version", "VERSION", "Only if the key has this version.");
+
+    public DeleteVerb()
+        : base("delete", """
+            Delete a key.
+            A key that does not exist is no error. Exit code 1: the condition does not hold.
+            Example: graindb delete greeting
+            """)
+    {
+        Add(_key);
+        Add(_ifVersion);
+    }
+
+    protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
+    {
+        var key = ToKey(context, context.Get(_key));
+        var keyspace = Keyspace(context);
+        if (context.Get(_ifVersion) is { } version)
+        {
+            if (!await keyspace.TryDeleteAsync(key, version, cancellationToken))
+                throw No(context, key, $"does not have the version {version}");
+        }
+        else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
+        {
+            await context.Connection.Client.EventualKeyspace(keyspace.Name).RemoveAsync(key, cancellationToken);
+        }
+        else
+        {
+            await keyspace.DeleteAsync(key, cancellationToken);
+        }
+
+        if (context.Output.IsJson)
+            new Row(key, Value: null, ExpiresAt: null) { IsDeleted = true }.PrintJson(context.Output);
+        return ExitCode.Success;
+    }
+}

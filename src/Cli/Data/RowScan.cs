@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+using GrainDb.Client.Http;
+using GrainDb.Client.Wire;
+
+namespace GrainDb.Cli.Data;
+
+/// <summary>Reads the keys of one snapshot page by page, with parameters that the client's scan does not have.</summary>
+internal sealed class RowScan(Connection connection, string keyspace, KeyRange range)
+{
+    private const int PageSize = 5000;
+
+    public string? AsOf { get; init; }
+
+    public int? Limit { get; init; }
+
+    public bool KeysOnly { get; init; }
+
+    /// <summary>The snapshot; null before the first page.</summary>
+    public string? ReadTimestamp { get; private set; }
+
+    public IAsyncEnumerable<Row> ReadAsync(CancellationToken cancellationToken) =>
+        Limit is { } limit ? ReadAllAsync(cancellationToken).Take(limit) : ReadAllAsync(cancellationToken);
+
+    private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var path = $"/v1/kv/{Uri.EscapeDataString(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
+            + (KeysOnly ? "&keysOnly=true" : "")
+            + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");
+        string? cursor = null;
+        do
+        {
+            var call = Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&cursor={cursor}");
+            var page = (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
+            (cursor, ReadTimestamp) = (page.Cursor, page.ReadTimestamp);
+            foreach (var row in page.Items)
+                yield return new Row(row.ReadKey(), KeysOnly ? default(Blob?) : row.ReadValue(), row.ExpiresAt, row.Version);
+        }
+        while (cursor is not null);
+    }
+}

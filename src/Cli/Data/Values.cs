@@ -1,0 +1,61 @@
+using System.Buffers.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using GrainDb.Cli.Printing;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Data;
+
+/// <summary>Media types and encodings of values.</summary>
+internal static class Values
+{
+    public const string TextType = "text/plain; charset=utf-8";
+    public const string BinaryType = "application/octet-stream";
+
+    /// <summary>The most that a server's <c>MaxValueBytes</c> can allow.</summary>
+    public const int MaxBytes = 16 * 1024 * 1024;
+
+    /// <summary>As in the API: common parsers take 64 levels, with those around the value.</summary>
+    private const int MaxJsonDepth = 56;
+
+    public static string GuessType(ReadOnlySpan<byte> value)
+    {
+        if (!Utf8.IsValid(value) || value.Contains((byte)0))
+            return BinaryType;
+        return value.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] && IsDocument(value) ? Connection.JsonType : TextType;
+    }
+
+    /// <summary>Whether the value says that it is JSON, and is.</summary>
+    public static bool IsJson(Blob value)
+    {
+        var type = value.MediaType.Split(';')[0].Trim();
+        return (type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase) || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase)) && IsDocument(value.Bytes.Span);
+    }
+
+    /// <summary>Decodes either alphabet of base64, with or without padding.</summary>
+    public static byte[] FromBase64(string text, string what)
+    {
+        try
+        {
+            return Base64Url.DecodeFromChars(text.Replace('+', '-').Replace('/', '_'));
+        }
+        catch (FormatException)
+        {
+            throw new VerbException($"{what} '{Shown.Cut(text)}' is not base64.");
+        }
+    }
+
+    private static bool IsDocument(ReadOnlySpan<byte> value)
+    {
+        var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = MaxJsonDepth });
+        try
+        {
+            return reader.Read() && reader.TrySkip() && !reader.Read();
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using System.Text.Json;
+using GrainDb.Cli.Printing;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Running;
+
+/// <summary>One thing that the command line does. A verb adds its arguments and options in its constructor.</summary>
+/// <param name="name">The word after <c>graindb</c>.</param>
+/// <param name="description">Its help. The list of verbs shows the first line.</param>
+internal abstract class Verb(string name, string description) : Command(name, description)
+{
+    /// <summary>EPIPE, on Linux and macOS.</summary>
+    private const int BrokenPipe = 32;
+
+    /// <summary>Runs the verb, and turns its failure into a message and an <see cref="ExitCode"/>.</summary>
+    public async Task<int> ExecuteAsync(ParseResult parsed, CommonOptions common, Shell shell, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var context = new VerbContext(parsed, common, shell);
+            return await RunAsync(context, cancellationToken);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return ExitCode.Interrupted;
+        }
+        catch (IOException exception) when (exception.HResult == BrokenPipe)
+        {
+            return ExitCode.OutputClosed;
+        }
+        catch (Exception exception)
+        {
+            var (code, message) = Explain(exception);
+            shell.Errors.WriteLine($"graindb: {Shown.Line(message)}");
+            return code;
+        }
+    }
+
+    /// <returns>An <see cref="ExitCode"/>.</returns>
+    protected abstract Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken);
+
+    private static (int Code, string Message) Explain(Exception exception) => exception switch
+    {
+        VerbException ended => (ended.Code, ended.Message),
+        GrainDbException { Outcome: not Outcome.NotApplied } failed => (ExitCode.OutcomeUnknown, $"{failed.Detail} ({failed.Code}) The request may have taken effect."),
+        GrainDbException { Code: "no_answer" } failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code}) Name a running node with --endpoint or {CommonOptions.EndpointVariable}."),
+        GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code})"),
+        // The client checks addresses and headers before it sends anything.
+        ArgumentException wrong => (ExitCode.WrongInput, wrong.Message.Replace($" (Parameter '{wrong.ParamName}')", "", StringComparison.Ordinal)),
+        IOException or UnauthorizedAccessException => (ExitCode.WrongInput, exception.Message),
+        JsonException => (ExitCode.OutcomeUnknown, $"The answer is not that of a GrainDb server; check --endpoint. {exception.Message}"),
+        _ => (ExitCode.OutcomeUnknown, $"failed: {exception}"),
+    };
+}
