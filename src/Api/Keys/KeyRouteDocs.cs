@@ -69,6 +69,7 @@ internal static class KeyRouteDocs
         .WithQuery("limit", "Most rows of a page, 1 to 10000; 100 by default. A page with large values can have fewer.", JsonSchemaType.Integer)
         .WithQuery("reverse", "Descending order.", JsonSchemaType.Boolean)
         .WithQuery("keysOnly", "Leave the values out.", JsonSchemaType.Boolean)
+        .WithQuery(ScanQueries.ExactParameter, "Give JSON values as value instead of json, with all their white space.", JsonSchemaType.Boolean)
         .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page. The rest of the query must be the same, except for limit.")
         .WithHeader("Accept", "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor.")
         .WithAnswer(StatusCodes.Status200OK, "A page, or the value of key64.", typeof(ScanPage))

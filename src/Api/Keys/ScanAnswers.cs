@@ -11,17 +11,17 @@ internal static class ScanAnswers
 {
     public const string NdJson = "application/x-ndjson";
 
-    public static Task WriteAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly) => WantsNdJson(context.Request)
-        ? WriteLinesAsync(context, result, cursor, keysOnly)
-        : WriteObjectAsync(context, result, cursor, keysOnly);
+    public static Task WriteAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact) => WantsNdJson(context.Request)
+        ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
+        : WriteObjectAsync(context, result, cursor, keysOnly, exact);
 
-    /// <summary>Writes one row. A transaction's own write has no version yet.</summary>
-    public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly)
+    /// <summary>Writes one row. A transaction's own write has no version yet. With <paramref name="exact"/>, JSON is written as text, which keeps its white space.</summary>
+    public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly, bool exact)
     {
         writer.WriteStartObject();
         JsonValues.WriteKey(writer, item.Key.Span);
         if (!keysOnly)
-            JsonValues.WriteValue(writer, item.ContentType, item.Value.Span);
+            JsonValues.WriteValue(writer, exact ? MediaType.Default : item.ContentType, item.Value.Span);
         if (!item.Version.IsZero)
             JsonValues.WriteTimestamp(writer, "version"u8, item.Version);
         JsonValues.WriteExpiry(writer, item.ExpiresAt);
@@ -40,7 +40,7 @@ internal static class ScanAnswers
         return quality > 0 && quality >= QualityOf("application/json");
     }
 
-    private static async Task WriteObjectAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly)
+    private static async Task WriteObjectAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact)
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -48,7 +48,7 @@ internal static class ScanAnswers
         writer.Json.WriteStartArray("items"u8);
         foreach (var item in result.Items)
         {
-            WriteItem(writer.Json, item, keysOnly);
+            WriteItem(writer.Json, item, keysOnly, exact);
             await writer.PaceAsync();
         }
 
@@ -61,7 +61,7 @@ internal static class ScanAnswers
     }
 
     // Every line is an item, so the cursor is in a header.
-    private static async Task WriteLinesAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly)
+    private static async Task WriteLinesAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact)
     {
         context.Response.ContentType = NdJson;
         if (cursor is not null)
@@ -69,7 +69,7 @@ internal static class ScanAnswers
         await using var writer = new PacedJsonWriter(context);
         foreach (var item in result.Items)
         {
-            WriteItem(writer.Json, item, keysOnly);
+            WriteItem(writer.Json, item, keysOnly, exact);
             writer.EndLine();
             await writer.PaceAsync();
         }

@@ -13,6 +13,7 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
         var request = KeyRequest.Read(context, write: false, Parameters);
         request.RefuseExplain();
         var query = ScanQueries.Read(request.Query, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
+        var exact = request.Query.Flag(ScanQueries.ExactParameter);
         var hash = ScanCursor.Hash(request.Keyspace, query);
         if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
         {
@@ -26,7 +27,7 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
 
         var next = result.ResumeKey is { } resume ? new ScanCursor(hash, result.ReadTimestamp, resume).Format() : null;
         KeyHeaders.SetRead(context.Response.Headers, result.ReadTimestamp, result.Staleness, result.ServedBy, request.Session);
-        await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly);
+        await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;
     }
 }

@@ -6,9 +6,10 @@ namespace GrainDb.Api.Keys;
 internal static class ScanQueries
 {
     public const string CursorParameter = "cursor";
+    public const string ExactParameter = "exact";
 
     public static readonly string[] Parameters =
-        ["prefix", "prefix64", "start", "start64", "end", "end64", "limit", "reverse", "keysOnly", CursorParameter];
+        ["prefix", "prefix64", "start", "start64", "end", "end64", "limit", "reverse", "keysOnly", ExactParameter, CursorParameter];
 
     /// <summary>Parses the query without its cursor.</summary>
     public static ScanQuery Read(QueryParameters parameters, Timestamp asOf)

@@ -93,7 +93,7 @@ internal static class TransactAnswers
             writer.Json.WriteStartArray("items"u8);
             foreach (var row in rows)
             {
-                ScanAnswers.WriteItem(writer.Json, row, keysOnly: false);
+                ScanAnswers.WriteItem(writer.Json, row, keysOnly: false, exact: false);
                 await writer.PaceAsync();
             }
 

@@ -28,6 +28,7 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
     {
         var request = Read(context, write: false, ScanQueries.Parameters);
         var query = ScanQueries.Read(request.Query, asOf: Timestamp.Zero);
+        var exact = request.Query.Flag(ScanQueries.ExactParameter);
         // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its writes.
         var hash = ScanCursor.Hash($"{request.Transaction}/{request.Keyspace}", query);
         if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
@@ -38,7 +39,7 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: query.ResumeKey is not null);
         var next = result.ResumeKey is { } resume ? new ScanCursor(hash, result.ReadTimestamp, resume).Format() : null;
         KeyHeaders.SetSnapshot(context.Response.Headers, result.ReadTimestamp, result.ServedBy, request.Session);
-        await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly);
+        await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;
     }
 
