@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Data;
+using GrainDb.Cli.Files;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 
@@ -53,9 +55,15 @@ public static class Verbs
         new PutVerb(),
         new DeleteVerb(),
         new ScanVerb(),
+        new ImportVerb(),
+        new ExportVerb(),
         new WatchVerb(),
         new HistoryVerb(),
         new TransactVerb(),
+        new StatusVerb(),
+        new RingVerb(),
+        new PlanVerb(),
+        new DrainVerb(),
     ];
 
     private static void Bind(Command command, CommonOptions common, Shell shell)

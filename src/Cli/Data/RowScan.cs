@@ -17,6 +17,9 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
 
     public bool KeysOnly { get; init; }
 
+    /// <summary>Whether JSON values keep all their white space.</summary>
+    public bool IsExact { get; init; }
+
     /// <summary>The snapshot; null before the first page.</summary>
     public string? ReadTimestamp { get; private set; }
 
@@ -27,6 +30,7 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
     {
         var path = $"/v1/kv/{Uri.EscapeDataString(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
             + (KeysOnly ? "&keysOnly=true" : "")
+            + (IsExact ? "&exact=true" : "")
             + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");
         string? cursor = null;
         do

@@ -40,7 +40,7 @@ internal sealed class TransactVerb : Verb
             : Call.Harmless(HttpMethod.Post, Path, body, Connection.JsonType);
         var answer = await context.Connection.ReadAsync(call, cancellationToken);
         if (context.Output.IsJson)
-            context.Output.Json(answer);
+            context.Output.Json(json => json.WriteRawValue(answer.GetRawText()));
         else
             Print(context.Output, request, answer);
         return answer.Flag("committed") ? ExitCode.Success : ExitCode.No;

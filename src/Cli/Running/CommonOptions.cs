@@ -11,7 +11,8 @@ internal sealed class CommonOptions
     public const string KeyVariable = "GRAINDB_KEY";
     private const string DefaultEndpoint = "http://localhost:8080";
 
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan LongestTimeout = TimeSpan.FromSeconds(60);
 
     private readonly Option<string> _endpoint = new("--endpoint")
     {
@@ -19,7 +20,7 @@ internal sealed class CommonOptions
         Description = $"Nodes to ask, separated by commas. Default: {EndpointVariable}, else {DefaultEndpoint}. {KeyVariable} holds the API key.",
     };
 
-    private readonly Option<TimeSpan?> _timeout = OptionTypes.Duration("--timeout", "Time limit of each request with its retries, at most 60s. Default: 10s.");
+    private readonly Option<TimeSpan?> _timeout = OptionTypes.Duration("--timeout", "Time limit of each request with its retries, at most 60s. Default: 10s; for import and export 60s.");
     private readonly Option<bool> _json = OptionTypes.Flag("--json", "Print JSON for scripts, one document a line.");
 
     public CommonOptions(Command root)
@@ -35,14 +36,14 @@ internal sealed class CommonOptions
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(_json);
 
-    public Connection Connect(ParseResult parsed, Shell shell)
+    public Connection Connect(ParseResult parsed, Shell shell, TimeSpan defaultTimeout)
     {
         var endpoints = parsed.GetValue(_endpoint) ?? Read(EndpointVariable) ?? DefaultEndpoint;
         var key = Read(KeyVariable);
         if (key.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new VerbException($"{KeyVariable} has spaces or characters other than ASCII; it must hold the API key alone.");
-        var timeout = parsed.GetValue(_timeout) ?? DefaultTimeout;
-        if (timeout > TimeSpan.FromSeconds(60))
+        var timeout = parsed.GetValue(_timeout) ?? defaultTimeout;
+        if (timeout > LongestTimeout)
             throw new VerbException($"--timeout is {timeout.TotalSeconds}s; it can be at most 60s.");
         return new Connection(new GrainDbClientOptions { Endpoints = endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries), Timeout = timeout }, key);
 

@@ -13,12 +13,15 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <summary>EPIPE, on Linux and macOS.</summary>
     private const int BrokenPipe = 32;
 
+    /// <summary>The time limit of a request without <c>--timeout</c>. Long work should outlast a slow failover.</summary>
+    protected virtual TimeSpan DefaultTimeout => CommonOptions.UsualTimeout;
+
     /// <summary>Runs the verb, and turns its failure into a message and an <see cref="ExitCode"/>.</summary>
     public async Task<int> ExecuteAsync(ParseResult parsed, CommonOptions common, Shell shell, CancellationToken cancellationToken)
     {
         try
         {
-            using var context = new VerbContext(parsed, common, shell);
+            using var context = new VerbContext(parsed, common, shell, DefaultTimeout);
             return await RunAsync(context, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

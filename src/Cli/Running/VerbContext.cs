@@ -4,7 +4,7 @@ using GrainDb.Cli.Printing;
 namespace GrainDb.Cli.Running;
 
 /// <summary>What one run of a verb works with.</summary>
-internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shell shell) : IDisposable
+internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shell shell, TimeSpan defaultTimeout) : IDisposable
 {
     private Connection? _connection;
 
@@ -13,7 +13,7 @@ internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shel
     public Output Output { get; } = new(shell, common.IsJson(parsed));
 
     /// <summary>The database. It is opened at the first use, so a verb can also work offline.</summary>
-    public Connection Connection => _connection ??= common.Connect(parsed, shell);
+    public Connection Connection => _connection ??= common.Connect(parsed, shell, defaultTimeout);
 
     public T? Get<T>(Option<T> option) => parsed.GetValue(option);
 

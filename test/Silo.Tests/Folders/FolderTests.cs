@@ -14,6 +14,7 @@ public sealed class FolderTests
     [InlineData("Grains")]
     [InlineData("Api")]
     [InlineData("Silo")]
+    [InlineData("Cli")]
     public void No_folders_use_each_other_in_a_circle(string project)
     {
         var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));

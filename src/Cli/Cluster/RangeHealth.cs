@@ -1,0 +1,32 @@
+using System.Text.Json;
+using GrainDb.Cli.Running;
+
+namespace GrainDb.Cli.Cluster;
+
+/// <summary>What the states of its replicas mean for a range.</summary>
+internal static class RangeHealth
+{
+    public const string Healthy = "healthy";
+    public const string Degraded = "degraded";
+
+    /// <summary>No majority can take a write. An eventual range may still serve the level <c>one</c>.</summary>
+    public const string Unavailable = "unavailable";
+
+    public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
+
+    public static string Of(JsonElement range)
+    {
+        var replicas = range.Items("replicas");
+        var working = replicas.Where(Works).Select(NodeOf).ToHashSet();
+        // A replica that a move is still filling does not vote. While the voters change, the old and the new ones each need a majority.
+        var configuration = range.Member("configuration");
+        var voters = configuration.Items("voters") is { Count: > 0 } known ? known : replicas;
+        if (!HasMajority(voters) || (configuration.Flag("joint") && !HasMajority(configuration.Items("outgoing"))))
+            return Unavailable;
+        return replicas.TrueForAll(Works) ? Healthy : Degraded;
+
+        bool HasMajority(List<JsonElement> members) => members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
+    }
+
+    private static string NodeOf(JsonElement member) => member.Text("node");
+}

@@ -1,0 +1,53 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
+using CsvHelper;
+using CsvHelper.Configuration;
+using GrainDb.Cli.Data;
+using GrainDb.Cli.Printing;
+
+namespace GrainDb.Cli.Files;
+
+/// <summary>Writes rows as CSV that a spreadsheet can open safely, and that import reads back byte for byte.</summary>
+internal sealed class CsvExport : IDisposable
+{
+    /// <summary>Control characters that spreadsheets and editors drop or change.</summary>
+    private static readonly SearchValues<byte> Fragile = SearchValues.Create([.. Enumerable.Range(0, ' ').Where(code => code is not ('\t' or '\n')).Select(code => (byte)code)]);
+
+    /// <summary>LibreOffice can split at several delimiters at once, so any of them needs quotes.</summary>
+    private static readonly SearchValues<char> NeedQuotes = SearchValues.Create("\",;|\t\n ");
+
+    private readonly CsvWriter _csv;
+
+    public CsvExport(Stream stream, string delimiter)
+    {
+        // Excel needs the byte-order mark to read UTF-8.
+        var text = new StreamWriter(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: true), leaveOpen: true);
+        _csv = new CsvWriter(text, new CsvConfiguration(CultureInfo.InvariantCulture) { Delimiter = delimiter, ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(NeedQuotes) });
+        WriteCells("key", "value", "contentType", "expiresAt", "key64", "value64");
+    }
+
+    public void Write(Row row)
+    {
+        var blob = row.Value!.Value;
+        var (key, key64) = Encode(row.Key.Bytes.Span);
+        var (value, value64) = Encode(blob.Bytes.Span);
+        WriteCells(key, value, blob.MediaType, row.ExpiresAt is null ? "" : Shown.Time(row.ExpiresAt), key64, value64);
+    }
+
+    public void Dispose() => _csv.Dispose();
+
+    private static (string Text, string Base64) Encode(ReadOnlySpan<byte> bytes) =>
+        Utf8.IsValid(bytes) && !bytes.ContainsAny(Fragile) && Encoding.UTF8.GetString(bytes) is var text && !text.AsSpan().ContainsAnyInRange('\u007F', '\u009F')
+            ? (text, "")
+            : ("", Base64Url.EncodeToString(bytes));
+
+    private void WriteCells(params ReadOnlySpan<string> cells)
+    {
+        foreach (var cell in cells)
+            _csv.WriteField(FormulaGuard.Add(cell));
+        _csv.NextRecord();
+    }
+}

@@ -1,0 +1,52 @@
+namespace GrainDb.Cli.Files;
+
+/// <summary>The file of an export. It takes its name only when it is whole, so a failed export leaves the previous one alone.</summary>
+internal sealed class ExportFile : IDisposable
+{
+    private readonly string _path;
+
+    /// <summary>Null if the rows go straight to the path.</summary>
+    private readonly string? _partial;
+
+    public ExportFile(string path)
+    {
+        var file = new FileInfo(path);
+        // Devices and pipes must not be replaced, and .NET shows them as empty files. A link may lead to one, as /dev/stdout does.
+        var target = (file.LinkTarget is null ? null : file.ResolveLinkTarget(returnFinalTarget: true)) as FileInfo ?? file;
+        _path = target.FullName;
+        if (target.Exists ? target.Length == 0 : file.LinkTarget is not null)
+        {
+            Stream = File.Open(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+            return;
+        }
+
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (target.Exists && !OperatingSystem.IsWindows())
+            options.UnixCreateMode = target.UnixFileMode;
+        _partial = $"{_path}.{Random.Shared.Next():x8}.partial";
+        Stream = File.Open(_partial, options);
+    }
+
+    public FileStream Stream { get; }
+
+    public void Complete()
+    {
+        Stream.Flush(flushToDisk: _partial is not null);
+        Stream.Dispose();
+        if (_partial is not null)
+            File.Move(_partial, _path, overwrite: true);
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            Stream.Dispose(); // throws on a full disk
+        }
+        finally
+        {
+            if (_partial is not null)
+                File.Delete(_partial);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.CommandLine;
+using GrainDb.Cli.Data;
+using GrainDb.Cli.Printing;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Files;
+
+internal sealed class ExportVerb : KeyspaceVerb
+{
+    private readonly Argument<string?> _file = new("FILE") { Description = "The file to write. Default: standard output.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Option<string> _prefix = OptionTypes.Text("--prefix", "PREFIX", "Only keys that begin with this.");
+    private readonly Option<string> _asOf = AsOfOption();
+    private readonly Option<string> _format = FileOptionTypes.Format("csv for .csv, .tsv and with --delimiter, else jsonl");
+    private readonly Option<string> _delimiter = FileOptionTypes.Delimiter("tab for .tsv, else a comma");
+
+    public ExportVerb()
+        : base("export", """
+            Write a snapshot of a strong keyspace as JSON lines or CSV.
+            Both formats keep binary keys and values, content types and expiries.
+            Example: graindb export orders.csv --prefix orders/
+            """)
+    {
+        Add(_file);
+        Add(_prefix);
+        Add(_asOf);
+        Add(_format);
+        Add(_delimiter);
+    }
+
+    protected override TimeSpan DefaultTimeout => CommonOptions.LongestTimeout;
+
+    protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
+    {
+        var path = context.Get(_file) ?? "-";
+        var delimiter = ChooseDelimiter(context, Path.GetExtension(path).ToLowerInvariant());
+        var scan = new RowScan(context.Connection, KeyspaceName(context), KeyRange.Prefix(ToKey(context, context.Get(_prefix)))) { AsOf = context.Get(_asOf), IsExact = true };
+        if (path == "-")
+        {
+            using var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress();
+            await WriteAsync(scan, context.Output, delimiter, progress, cancellationToken);
+            return ExitCode.Success;
+        }
+
+        if (Directory.Exists(path) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
+            throw new VerbException($"Cannot write {path}: name a file in a directory that exists. To select keys, use --prefix.");
+        long exported;
+        using var file = new ExportFile(path);
+        using (var progress = context.Output.Progress())
+        using (var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true))
+            exported = await WriteAsync(scan, output, delimiter, progress, cancellationToken);
+        file.Complete();
+        context.Output.Result(new { exported, scan.ReadTimestamp }, $"Exported {Shown.Count(exported, "row")} to {path}, as of {scan.ReadTimestamp}.");
+        return ExitCode.Success;
+    }
+
+    /// <returns>Null for JSON lines.</returns>
+    private string? ChooseDelimiter(VerbContext context, string extension) => (context.Get(_format), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)), extension) switch
+    {
+        (_, _, ".xlsx" or ".xls" or ".ods") => throw new VerbException($"Export does not write {extension}. Spreadsheets open a file that ends in .csv."),
+        (FileOptionTypes.JsonLines, not null, _) => throw new VerbException("--delimiter is only for CSV."),
+        (FileOptionTypes.JsonLines, _, _) => null,
+        (_, { } given, _) => given,
+        (_, _, ".tsv") => "\t",
+        (FileOptionTypes.Csv, _, _) or (_, _, ".csv") => ",",
+        _ => null,
+    };
+
+    private static async Task<long> WriteAsync(RowScan scan, Output output, string? delimiter, Progress? progress, CancellationToken cancellationToken)
+    {
+        using var csv = delimiter is null ? null : new CsvExport(output.Bytes, delimiter);
+        var count = 0L;
+        await foreach (var row in scan.ReadAsync(cancellationToken))
+        {
+            if (csv is null)
+                (row with { Version = null }).PrintJson(output, isExact: true);
+            else
+                csv.Write(row);
+            count++;
+            progress?.Show($"{Shown.Count(count, "row")} exported");
+        }
+
+        return count;
+    }
+}

@@ -1,0 +1,39 @@
+namespace GrainDb.Cli.Tests;
+
+/// <summary>What changes no node, on a real cluster. <see cref="ScriptedServerTests"/> has failures and waiting.</summary>
+public sealed class ClusterVerbTests(ClusterFixture fixture)
+{
+    private readonly User _user = fixture.User;
+    private readonly string _node = fixture.Cluster.Nodes[0].Name;
+
+    [Fact]
+    public async Task Status_lists_the_nodes()
+    {
+        // On a busy machine a node can answer too late, so any verdict can be right.
+        var run = await _user.RunAsync("status");
+
+        Assert.Matches(@"^\w+: \d of 3 nodes up; \d+ ranges? healthy", run.Text + run.Errors);
+        Assert.Matches($@"\n{_node} +yes +active +\w+ +1 +[1-9]", run.Text);
+    }
+
+    [Fact]
+    public async Task Ring_shows_shares_and_the_place_of_a_key()
+    {
+        Assert.Matches($@"\n{_node} +\w+ +active +1 +3\d\.\d%", (await _user.SucceedsAsync("ring")).Text);
+        Assert.Matches(@"\ndefault +\d+ +\S+ +\S+, \S+, \S+\n", (await _user.SucceedsAsync("ring", "a/b")).Text);
+    }
+
+    [Fact]
+    public async Task A_plan_shows_what_a_new_node_would_get() =>
+        Assert.Matches(@"\nextra +- +[45]\d\.\d% +\d+ replicas, .* nothing\n", (await _user.SucceedsAsync("plan", "--add", "extra=3")).Text);
+
+    [Fact]
+    public Task A_drain_that_would_lose_replicas_is_refused() => _user.FailsAsync(3, "would_lose_replicas", "drain", _node);
+
+    [Theory]
+    [InlineData("plan", "Give changes")]
+    [InlineData("plan --remove a --commit 1", "--commit alone")]
+    [InlineData("plan --weight a=1,5", "like node1=1.5")]
+    [InlineData("plan --weight a=1 --weight a=2", "twice")]
+    public Task A_wrong_plan_is_not_sent(string line, string message) => _user.FailsAsync(2, message, line.Split(' '));
+}
