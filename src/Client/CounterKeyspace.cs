@@ -1,26 +1,20 @@
-using System.Globalization;
-using System.Text;
-using GrainDb.Client.Http;
-using GrainDb.Client.Wire;
-
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace of counters (policy <c>crdt:counter</c>). Any number of clients can increment a counter at once, at any replica, and each increment counts once.
+/// An eventual keyspace of counters (policy <c>crdt:counter</c>). Any number of clients can increment a counter at once, and each increment counts once.
 /// </summary>
 public sealed class CounterKeyspace
 {
-    private readonly Transport _transport;
+    private readonly DataTypeCalls _calls;
 
-    internal CounterKeyspace(Transport transport, string name)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        _transport = transport;
-        Name = name;
-    }
+    internal CounterKeyspace(DataTypeCalls calls) => _calls = calls;
 
     /// <summary>Its name.</summary>
-    public string Name { get; }
+    public string Name => _calls.Keyspace;
+
+    /// <summary>The same keyspace with another level for its reads and writes.</summary>
+    /// <param name="level">For how many replicas they wait.</param>
+    public CounterKeyspace At(EventualLevel level) => new(_calls with { Level = level });
 
     /// <summary>Adds to a counter.</summary>
     /// <param name="key">The counter.</param>
@@ -28,21 +22,17 @@ public sealed class CounterKeyspace
     /// <param name="idempotencyKey">However often you increment with the same key within 24 hours, it counts once. By default every call counts.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">The increment failed. One replica takes all increments of a key, so that each counts once; they fail while its node is down.</exception>
-    public async Task IncrementAsync(Key key, long by = 1, string? idempotencyKey = null, CancellationToken cancellationToken = default)
-    {
-        var body = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $$"""{"increment":{{by}}}"""));
-        (await _transport.SendAsync(Call.Write(HttpMethod.Post, PathOf(key), idempotencyKey, body, "application/json"), cancellationToken)).Require();
-    }
+    public Task IncrementAsync(Key key, long by = 1, string? idempotencyKey = null, CancellationToken cancellationToken = default) =>
+        _calls.ChangeAsync(key, "increment", json => json.WriteNumberValue(by), cancellationToken, idempotencyKey);
 
     /// <summary>Reads a counter.</summary>
     /// <param name="key">The counter.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The sum of all increments; 0 if there are none.</returns>
-    public async Task<long> GetAsync(Key key, CancellationToken cancellationToken = default)
-    {
-        var answer = await _transport.SendAsync(Call.Harmless(HttpMethod.Get, PathOf(key)), cancellationToken);
-        return answer.Failure?.Code == Failure.KeyNotFound ? 0 : answer.Read(WireJson.Default.CounterDocument).Value;
-    }
+    public async Task<long> GetAsync(Key key, CancellationToken cancellationToken = default) => (await _calls.ReadAsync(key, cancellationToken))?.Value.GetInt64() ?? 0;
 
-    private string PathOf(Key key) => key.PathBelow("/v1/crdt", Name);
+    /// <summary>Deletes a counter. What others write at the same time can stay.</summary>
+    /// <param name="key">The counter.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) => _calls.DeleteAsync(key, cancellationToken);
 }

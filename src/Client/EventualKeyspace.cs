@@ -11,8 +11,6 @@ namespace GrainDb.Client;
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class EventualKeyspace<T>
 {
-    private const string ContextHeader = "GrainDb-Context";
-
     private readonly Transport _transport;
     private readonly ValueFormat<T> _format;
     private readonly EventualLevel _level;
@@ -39,8 +37,8 @@ public sealed class EventualKeyspace<T>
     /// <returns>Its values, none if it does not exist, and the context for the next write.</returns>
     public async Task<Siblings<T>> GetAsync(Key key, CancellationToken cancellationToken = default)
     {
-        var answer = await _transport.SendAsync(AtLevel(Call.Harmless(HttpMethod.Get, PathOf(key))), cancellationToken);
-        var context = answer.Header(ContextHeader);
+        var answer = await SendAsync("get", Call.Harmless(HttpMethod.Get, PathOf(key)), cancellationToken);
+        var context = answer.Header(Call.ContextHeader);
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
         return answer.Require().Status == HttpStatusCode.MultipleChoices
@@ -58,7 +56,7 @@ public sealed class EventualKeyspace<T>
     {
         var blob = _format.Write(value);
         var call = Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType);
-        (await _transport.SendAsync(AtLevel(call).With(ContextHeader, context), cancellationToken)).Require();
+        (await SendAsync("put", call.With(Call.ContextHeader, context), cancellationToken)).Require();
     }
 
     /// <summary>Deletes the values that a context stands for.</summary>
@@ -66,7 +64,7 @@ public sealed class EventualKeyspace<T>
     /// <param name="context">Of the last read of the key. Null to delete whatever the nearest replica knows.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task DeleteAsync(Key key, string? context, CancellationToken cancellationToken = default) =>
-        (await _transport.SendAsync(AtLevel(Call.WriteAgain(HttpMethod.Delete, PathOf(key))).With(ContextHeader, context), cancellationToken)).Require();
+        (await SendAsync("delete", Call.WriteAgain(HttpMethod.Delete, PathOf(key)).With(Call.ContextHeader, context), cancellationToken)).Require();
 
     /// <summary>Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update gets both values.</summary>
     /// <param name="key">The key.</param>
@@ -84,10 +82,5 @@ public sealed class EventualKeyspace<T>
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
 
-    private Call AtLevel(Call call) => call.With("GrainDb-Consistency", _level switch
-    {
-        EventualLevel.One => "one",
-        EventualLevel.All => "all",
-        _ => null,
-    });
+    private Task<Answer> SendAsync(string operation, Call call, CancellationToken cancellationToken) => _transport.SendAsync(call.At(_level).Named(operation, Name), cancellationToken);
 }

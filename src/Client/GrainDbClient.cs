@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
@@ -12,6 +15,12 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class GrainDbClient : IDisposable
 {
+    /// <summary>Name of the client's meter and of its source of spans, for OpenTelemetry's <c>AddMeter</c> and <c>AddSource</c>.</summary>
+    public const string TelemetryName = "GrainDb.Client";
+
+    private const string TransactionOperation = "transaction";
+    private const string NeedsReflection = "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
+
     /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
@@ -23,10 +32,10 @@ public sealed class GrainDbClient : IDisposable
     private readonly Transport _transport;
 
     /// <summary>Connects to a database.</summary>
-    /// <param name="endpoints">Addresses of nodes, separated by commas, such as <c>http://localhost:8080</c>. The client uses the first one that works.</param>
-    /// <exception cref="ArgumentException">An address is wrong.</exception>
-    public GrainDbClient(string endpoints)
-        : this(new GrainDbClientOptions { Endpoints = Split(endpoints) })
+    /// <param name="connectionString">Addresses of nodes, such as <c>http://localhost:8080</c>, and <see cref="GrainDbClientOptions.Parse">other settings</see>.</param>
+    /// <exception cref="ArgumentException">An address or a setting is wrong.</exception>
+    public GrainDbClient(string connectionString)
+        : this(GrainDbClientOptions.Parse(connectionString))
     {
     }
 
@@ -34,7 +43,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="options">The endpoints, and other settings.</param>
     /// <exception cref="ArgumentException">An option is wrong.</exception>
     public GrainDbClient(GrainDbClientOptions options)
-        : this(new Transport(Check(options), CreateHandler(), TimeProvider.System))
+        : this(new Transport(GrainDbClientOptions.Check(options), CreateHandler(options), TimeProvider.System))
     {
     }
 
@@ -73,6 +82,13 @@ public sealed class GrainDbClient : IDisposable
             ?? throw new ArgumentException($"{context.GetType().Name} does not describe {typeof(T).Name}; add [JsonSerializable(typeof({typeof(T).Name}))] to it.", nameof(context)));
     }
 
+    /// <summary>A keyspace whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public Keyspace<T> Keyspace<T>(string name) => Keyspace(name, Reflect<T>());
+
     /// <summary>An eventual keyspace whose values are text or other bytes.</summary>
     /// <param name="name">Its name. Every database has <c>cache</c>.</param>
     public EventualKeyspace<Blob> EventualKeyspace(string name) => new(_transport, name, Blobs);
@@ -87,9 +103,70 @@ public sealed class GrainDbClient : IDisposable
         return new(_transport, name, new JsonFormat<T>(type));
     }
 
+    /// <summary>An eventual keyspace whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public EventualKeyspace<T> EventualKeyspace<T>(string name) => EventualKeyspace(name, Reflect<T>());
+
     /// <summary>An eventual keyspace of counters.</summary>
     /// <param name="name">Its name.</param>
-    public CounterKeyspace Counters(string name) => new(_transport, name);
+    public CounterKeyspace Counters(string name) => new(new(_transport, name, DataTypeCalls.Counter));
+
+    /// <summary>An eventual keyspace of sets.</summary>
+    /// <param name="name">Its name.</param>
+    public SetKeyspace Sets(string name) => new(new(_transport, name, "orset"));
+
+    /// <summary>An eventual keyspace of maps whose values are stored as JSON.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    /// <param name="type">Describes the type.</param>
+    public MapKeyspace<T> Maps<T>(string name, JsonTypeInfo<T> type) => new(new(_transport, name, "lwwmap"), type);
+
+    /// <summary>An eventual keyspace of maps whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public MapKeyspace<T> Maps<T>(string name) => Maps(name, Reflect<T>());
+
+    /// <summary>An eventual keyspace of registers whose values are stored as JSON.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    /// <param name="type">Describes the type.</param>
+    public RegisterKeyspace<T> Registers<T>(string name, JsonTypeInfo<T> type) => new(new(_transport, name, "register"), type);
+
+    /// <summary>An eventual keyspace of registers whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <typeparam name="T">Type of the values.</typeparam>
+    /// <param name="name">Its name.</param>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public RegisterKeyspace<T> Registers<T>(string name) => Registers(name, Reflect<T>());
+
+    /// <summary>Creates a keyspace with the default settings of its kind. Creating it again changes nothing, so a program can do that at every start.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="kind">What it stores. This cannot change later.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind or other settings.</exception>
+    public async Task CreateKeyspaceAsync(string name, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var policy = kind switch
+        {
+            KeyspaceKind.Strong => null,
+            KeyspaceKind.Siblings => "siblings",
+            KeyspaceKind.LastWriterWins => "lww",
+            KeyspaceKind.Counters => "crdt:counter",
+            KeyspaceKind.Sets => "crdt:orset",
+            KeyspaceKind.Maps => "crdt:lwwmap",
+            KeyspaceKind.Registers => "crdt:register",
+            _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+        };
+        var body = Encoding.UTF8.GetBytes(policy is null ? "{}" : $$"""{"family":"eventual","conflict":"{{policy}}"}""");
+        var call = Call.Write(HttpMethod.Put, $"/v1/keyspaces/{Uri.EscapeDataString(name)}", body: body, mediaType: "application/json");
+        (await _transport.SendAsync(call.Named("create", name), cancellationToken)).Require();
+    }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
@@ -106,21 +183,7 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(work);
         options ??= new TransactionOptions();
-        var began = Stopwatch.GetTimestamp();
-        for (var round = 0; ; round++)
-        {
-            try
-            {
-                var transaction = await Transaction.BeginAsync(_transport, options, cancellationToken);
-                var result = await RunAsync(work, transaction);
-                await transaction.CommitAsync(cancellationToken);
-                return result;
-            }
-            catch (GrainDbException exception) when (RetryRules.IsOverForTransaction(exception.Failure) && Stopwatch.GetElapsedTime(began) < options.RetryFor)
-            {
-                await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
-            }
-        }
+        return await ClientInstruments.ObserveAsync(TransactionOperation, keyspace: null, () => RepeatAsync(work, options, cancellationToken), _ => null);
     }
 
     /// <inheritdoc cref="TransactAsync{T}(Func{Transaction, Task{T}}, TransactionOptions, CancellationToken)"/>
@@ -152,10 +215,28 @@ public sealed class GrainDbClient : IDisposable
     /// <summary>Closes the connections.</summary>
     public void Dispose() => _transport.Dispose();
 
-    internal static string[] Split(string endpoints)
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    private static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+
+    private async Task<T> RepeatAsync<T>(Func<Transaction, Task<T>> work, TransactionOptions options, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(endpoints);
-        return endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var began = Stopwatch.GetTimestamp();
+        for (var round = 0; ; round++)
+        {
+            try
+            {
+                var transaction = await Transaction.BeginAsync(_transport, options, cancellationToken);
+                var result = await RunAsync(work, transaction);
+                await transaction.CommitAsync(cancellationToken);
+                return result;
+            }
+            catch (GrainDbException exception) when (RetryRules.IsOverForTransaction(exception.Failure) && Stopwatch.GetElapsedTime(began) < options.RetryFor)
+            {
+                ClientInstruments.CountRetry(TransactionOperation, keyspace: null, exception.Failure);
+                await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
+            }
+        }
     }
 
     private static async Task<T> RunAsync<T>(Func<Transaction, Task<T>> work, Transaction transaction)
@@ -171,19 +252,10 @@ public sealed class GrainDbClient : IDisposable
         }
     }
 
-    private static GrainDbClientOptions Check(GrainDbClientOptions options)
+    private static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        return options.Timeout >= TimeSpan.FromMilliseconds(1) && options.Timeout <= TimeSpan.FromSeconds(60)
-            ? options
-            : throw new ArgumentException($"{nameof(GrainDbClientOptions.Timeout)} is {options.Timeout}; it must be from 1 ms to 60 s.", nameof(options));
+        var handler = new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, PooledConnectionLifetime = ConnectionLifetime, AllowAutoRedirect = false, UseCookies = false };
+        options.ConfigureHandler?.Invoke(handler);
+        return handler;
     }
-
-    private static SocketsHttpHandler CreateHandler() => new()
-    {
-        ConnectTimeout = ConnectTimeout,
-        PooledConnectionLifetime = ConnectionLifetime,
-        AllowAutoRedirect = false,
-        UseCookies = false,
-    };
 }

@@ -1,14 +1,75 @@
+using System.Globalization;
+
 namespace GrainDb.Client;
 
 /// <summary>Settings of a <see cref="GrainDbClient"/>.</summary>
 public sealed class GrainDbClientOptions
 {
-    /// <summary>Addresses of nodes, such as <c>http://localhost:8080</c>. The client uses the first one that works.</summary>
-    public required IReadOnlyList<string> Endpoints { get; init; }
+    private const int LongestTimeoutSeconds = 60;
+
+    /// <summary>Addresses of nodes, such as <c>http://localhost:8080</c>.</summary>
+    public required IReadOnlyList<string> Endpoints { get; set; }
+
+    /// <summary>The API key, which every request carries as <c>Authorization: Bearer</c>. Null for none.</summary>
+    public string? ApiKey { get; set; }
 
     /// <summary>
     /// Time limit of a call with all its attempts, from 1 ms to 60 s; 10 s by default. A watch has none. An interactive transaction has its own, and this one for
     /// each of its requests.
     /// </summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Whether the client measures the round trip to its endpoints and uses the nearest one that works; true by default. If false, it uses the first one that works.
+    /// </summary>
+    public bool PreferNearest { get; set; } = true;
+
+    /// <summary>Changes how the client connects, for example its proxy or the certificates that it trusts.</summary>
+    public Action<SocketsHttpHandler>? ConfigureHandler { get; set; }
+
+    /// <summary>Reads a connection string, such as <c>http://node1:8080,http://node2:8080;Key=…;Timeout=5;PreferNearest=false</c>.</summary>
+    /// <param name="connectionString">The endpoints, with or without <c>Endpoints=</c>, and any of these settings. <c>Timeout</c> is in seconds. Names ignore case.</param>
+    /// <exception cref="ArgumentException">A part is wrong. The message does not quote it, because it may be the key.</exception>
+    public static GrainDbClientOptions Parse(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        const StringSplitOptions Tidy = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
+        var options = new GrainDbClientOptions { Endpoints = [] };
+        foreach (var (index, part) in connectionString.Split(';', Tidy).Index())
+        {
+            var (name, value) = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var left, var right] ? (left, right) : (index == 0 ? "Endpoints" : "", part);
+            switch (name.ToUpperInvariant())
+            {
+                case "ENDPOINT" or "ENDPOINTS":
+                    options.Endpoints = [.. options.Endpoints, .. value.Split(',', Tidy)];
+                    break;
+                case "KEY" or "APIKEY":
+                    options.ApiKey = value.Length == 0 ? null : value;
+                    break;
+                case "TIMEOUT" when double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds) && seconds is > 0 and <= LongestTimeoutSeconds:
+                    options.Timeout = TimeSpan.FromSeconds(seconds);
+                    break;
+                case "PREFERNEAREST" when bool.TryParse(value, out var prefers):
+                    options.PreferNearest = prefers;
+                    break;
+                default:
+                    throw new ArgumentException(
+                        $"Part {index + 1} of the connection string is wrong. Write it like http://node1:8080,http://node2:8080;Key=KEY;Timeout=10;PreferNearest=true, "
+                        + $"with a Timeout of at most {LongestTimeoutSeconds} seconds.",
+                        nameof(connectionString));
+            }
+        }
+
+        return options;
+    }
+
+    internal static GrainDbClientOptions Check(GrainDbClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        if (options.Timeout < TimeSpan.FromMilliseconds(1) || options.Timeout > TimeSpan.FromSeconds(LongestTimeoutSeconds))
+            throw new ArgumentException($"{nameof(Timeout)} is {options.Timeout}; it must be from 1 ms to {LongestTimeoutSeconds} s.", nameof(options));
+        if (options.ApiKey.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            throw new ArgumentException($"{nameof(ApiKey)} has a space, a line break or another character that is not printable ASCII.", nameof(options));
+        return options;
+    }
 }

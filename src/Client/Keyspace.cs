@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
 using GrainDb.Client.Http;
@@ -123,7 +124,7 @@ public sealed class Keyspace<T>
 
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
-    public Scan<T> ScanAsync(KeyRange? range = null) => new(_transport, Format, $"/v1/kv/{Uri.EscapeDataString(Name)}", range, Read);
+    public Scan<T> ScanAsync(KeyRange? range = null) => new(_transport, Format, $"/v1/kv/{Uri.EscapeDataString(Name)}", range, path => Read(path).Named("scan", Name));
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>
@@ -134,7 +135,7 @@ public sealed class Keyspace<T>
         string? cursor = null;
         do
         {
-            var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}"));
+            var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}")).Named("history", Name);
             var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.HistoryPage);
             foreach (var row in page.Versions)
                 yield return new(row.Version!, row.Time, row.Deleted, row.Deleted ? default : Format.Read(row.ReadValue()), row.ExpiresAt);
@@ -167,7 +168,7 @@ public sealed class Keyspace<T>
 
     private async Task<Entry<T>?> GetAsync(Key key, string parameter, CancellationToken cancellationToken)
     {
-        return ReadEntry(key, await _transport.SendAsync(Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter)), cancellationToken));
+        return ReadEntry(key, await _transport.SendAsync(Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter)).Named("get", Name), cancellationToken));
     }
 
     private Call Read(string path) => Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
@@ -179,7 +180,7 @@ public sealed class Keyspace<T>
         answer.Require();
         if (answer.Status != HttpStatusCode.OK)
             throw new InvalidOperationException($"{Name} is an eventual keyspace, and the key has several values.");
-        var expiresAt = answer.Header("GrainDb-Expires-At") is { } time ? DateTimeOffset.Parse(time) : (DateTimeOffset?)null;
+        var expiresAt = answer.Header("GrainDb-Expires-At") is { } time ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) : (DateTimeOffset?)null;
         return new(key, Format.Read(new Blob(answer.Body, answer.MediaType)), answer.Version, expiresAt);
     }
 
@@ -197,5 +198,5 @@ public sealed class Keyspace<T>
         Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl),
         body: value?.Bytes,
         mediaType: value?.MediaType,
-        session: _session);
+        session: _session).Named(value is null ? "delete" : "put", Name);
 }

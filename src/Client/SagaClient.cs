@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
@@ -17,6 +19,18 @@ public sealed class SagaClient
     private readonly Transport _transport;
 
     internal SagaClient(Transport transport) => _transport = transport;
+
+    /// <summary>Stores a version of a definition. Storing the same again changes nothing, so a program can do that at every start.</summary>
+    /// <param name="definition">Its name.</param>
+    /// <param name="version">Its version, from 1.</param>
+    /// <param name="json">The definition with its steps, as the HTTP API takes it.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async Task DefineAsync(string definition, int version, [StringSyntax(StringSyntaxAttribute.Json)] string json, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(definition);
+        var call = Call.Write(HttpMethod.Put, $"/v1/saga-definitions/{Uri.EscapeDataString(definition)}/{version}", body: Encoding.UTF8.GetBytes(json), mediaType: MediaType);
+        (await _transport.SendAsync(call.Named("saga.define"), cancellationToken)).Require();
+    }
 
     /// <summary>Starts a saga. Starting it again with the same id, definition and input changes nothing, so a program can do that after a crash.</summary>
     /// <typeparam name="T">Type of the input.</typeparam>
@@ -41,13 +55,13 @@ public sealed class SagaClient
             json.WriteEndObject();
         }
 
-        return await SendAsync(Call.Write(HttpMethod.Post, "/v1/sagas", body: body.WrittenMemory, mediaType: MediaType), cancellationToken);
+        return await SendAsync("saga.start", Call.Write(HttpMethod.Post, "/v1/sagas", body: body.WrittenMemory, mediaType: MediaType), cancellationToken);
     }
 
     /// <summary>Reads a saga.</summary>
     /// <param name="id">Its id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task<Saga> GetAsync(string id, CancellationToken cancellationToken = default) => SendAsync(Call.Harmless(HttpMethod.Get, PathOf(id)), cancellationToken);
+    public Task<Saga> GetAsync(string id, CancellationToken cancellationToken = default) => SendAsync("saga.get", Call.Harmless(HttpMethod.Get, PathOf(id)), cancellationToken);
 
     /// <summary>Waits until a saga has ended. That can take days, for example when it waits for a signal or a person.</summary>
     /// <param name="id">Its id.</param>
@@ -59,7 +73,7 @@ public sealed class SagaClient
         var path = $"{PathOf(id)}?wait={Durations.Format(_transport.Timeout / 4)}";
         Saga saga;
         do
-            saga = await SendAsync(Call.Harmless(HttpMethod.Get, path), cancellationToken);
+            saga = await SendAsync("saga.wait", Call.Harmless(HttpMethod.Get, path), cancellationToken);
         while (saga.EndedAt is null);
         return saga;
     }
@@ -75,14 +89,14 @@ public sealed class SagaClient
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         var body = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        return SendAsync(Call.Write(HttpMethod.Post, $"{PathOf(id)}/signals/{Uri.EscapeDataString(name)}", body: body, mediaType: MediaType), cancellationToken);
+        return SendAsync("saga.signal", Call.Write(HttpMethod.Post, $"{PathOf(id)}/signals/{Uri.EscapeDataString(name)}", body: body, mediaType: MediaType), cancellationToken);
     }
 
     /// <summary>Lets the saga undo all its steps. After its point of no return that is refused with <c>saga_past_pivot</c>.</summary>
     /// <param name="id">The saga's id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync(Call.Write(HttpMethod.Post, $"{PathOf(id)}/cancel"), cancellationToken);
+        SendAsync("saga.cancel", Call.Write(HttpMethod.Post, $"{PathOf(id)}/cancel"), cancellationToken);
 
     private static string PathOf(string id)
     {
@@ -90,5 +104,6 @@ public sealed class SagaClient
         return $"/v1/sagas/{Uri.EscapeDataString(id)}";
     }
 
-    private async Task<Saga> SendAsync(Call call, CancellationToken cancellationToken) => (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.Saga);
+    private async Task<Saga> SendAsync(string operation, Call call, CancellationToken cancellationToken) =>
+        (await _transport.SendAsync(call.Named(operation), cancellationToken)).Read(WireJson.Default.Saga);
 }

@@ -39,7 +39,7 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return keyspace.ReadEntry(key, await _transport.SendAsync(Ask(HttpMethod.Get, PathOf(keyspace, key)), cancellationToken));
+        return keyspace.ReadEntry(key, await _transport.SendAsync(Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name), cancellationToken));
     }
 
     /// <summary>Reads keys in their order.</summary>
@@ -50,7 +50,7 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path => Ask(HttpMethod.Get, path));
+        return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path => Ask(HttpMethod.Get, path).Named("scan", keyspace.Name));
     }
 
     /// <summary>Stores a value at the commit.</summary>
@@ -65,7 +65,7 @@ public sealed class Transaction
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
         var blob = keyspace.Format.Write(value);
-        (await _transport.SendAsync(Ask(HttpMethod.Put, Call.WithTimeToLive(PathOf(keyspace, key), ttl), blob.Bytes, blob.MediaType), cancellationToken)).Require();
+        (await _transport.SendAsync(Ask(HttpMethod.Put, Call.WithTimeToLive(PathOf(keyspace, key), ttl), blob.Bytes, blob.MediaType).Named("put", keyspace.Name), cancellationToken)).Require();
     }
 
     /// <summary>Deletes a key at the commit, whether or not it exists.</summary>
@@ -77,7 +77,7 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        (await _transport.SendAsync(Ask(HttpMethod.Delete, PathOf(keyspace, key)), cancellationToken)).Require();
+        (await _transport.SendAsync(Ask(HttpMethod.Delete, PathOf(keyspace, key)).Named("delete", keyspace.Name), cancellationToken)).Require();
     }
 
     internal static async Task<Transaction> BeginAsync(Transport transport, TransactionOptions options, CancellationToken cancellationToken)
@@ -92,11 +92,11 @@ public sealed class Transaction
         }
 
         var call = Call.Harmless(HttpMethod.Post, "/v1/txn", body.WrittenMemory, "application/json", isInTransaction: true);
-        return new(transport, (await transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.OpenTransaction), options.Session);
+        return new(transport, (await transport.SendAsync(call.Named("begin"), cancellationToken)).Read(WireJson.Default.OpenTransaction), options.Session);
     }
 
     internal async Task CommitAsync(CancellationToken cancellationToken) =>
-        (await _transport.SendAsync(Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true), cancellationToken)).Require();
+        (await _transport.SendAsync(Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true).Named("commit"), cancellationToken)).Require();
 
     /// <summary>Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.</summary>
     internal Task RollBackAsync() => _transport.TryAsync(Ask(HttpMethod.Post, $"{_path}/rollback"), RollbackLimit, CancellationToken.None);

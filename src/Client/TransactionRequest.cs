@@ -126,7 +126,7 @@ public sealed class TransactionRequest
         var call = _writes.Count > 0
             ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
             : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
-        return new(this, (await transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.TransactDocument));
+        return new(this, (await transport.SendAsync(call.Named("transact"), cancellationToken)).Read(WireJson.Default.TransactDocument));
     }
 
     private ReadOnlyMemory<byte> ToJson()

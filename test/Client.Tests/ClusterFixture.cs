@@ -17,18 +17,21 @@ public sealed class ClusterFixture : IAsyncLifetime
     {
         Endpoints = [.. cluster.Nodes.Select(node => node.Address.ToString())],
         Timeout = TimeSpan.FromSeconds(60),
+        PreferNearest = false, // so a test knows which node is in use
     };
 
     public async ValueTask InitializeAsync()
     {
         Cluster = await GrainDbCluster.StartAsync();
         Client = new GrainDbClient(OptionsFor(Cluster));
-        await CreateAsync("/v1/keyspaces/carts", """{"family":"eventual","conflict":"siblings"}""");
-        await CreateAsync("/v1/keyspaces/hits", """{"family":"eventual","conflict":"crdt:counter"}""");
+        await Client.CreateKeyspaceAsync("carts", KeyspaceKind.Siblings);
+        await Client.CreateKeyspaceAsync("hits", KeyspaceKind.Counters);
+        await Client.CreateKeyspaceAsync("tags", KeyspaceKind.Sets);
+        await Client.CreateKeyspaceAsync("profiles", KeyspaceKind.Maps);
         await CreateAsync("/v1/inventory/apple", """{"available":1000,"price":"0.50"}""");
-        await CreateAsync(
-            "/v1/saga-definitions/sale/1",
-            """{"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"paid"}]}""");
+        await Client.Sagas.DefineAsync("sale", 1, """
+            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"paid"}]}
+            """);
     }
 
     public async ValueTask DisposeAsync()

@@ -51,13 +51,29 @@ public sealed class EndpointsTests
     }
 
     [Fact]
-    public void When_all_are_dead_the_one_that_rested_longest_is_next()
+    public void When_all_have_failed_they_take_turns()
     {
         _endpoints.Failed(Choose("http://one"));
         _time.Advance(TimeSpan.FromMilliseconds(1));
         _endpoints.Failed(Choose("http://two"));
 
+        _endpoints.Failed(Choose("http://one"));
+        _endpoints.Failed(Choose("http://two"));
         Choose("http://one");
+    }
+
+    [Theory]
+    [InlineData(2.0, 0.3, "http://two", "http://one")]
+    [InlineData(0.6, 0.2, "http://one", "http://two")]
+    [InlineData(50.0, 40.0, "http://one", "http://two")]
+    [InlineData(null, 40.0, "http://two", "http://one")]
+    [InlineData(null, null, "http://one", "http://two")]
+    public void A_clearly_nearer_endpoint_is_first_while_it_works(double? one, double? two, string first, string second)
+    {
+        _endpoints.Rank([one * TimeSpan.FromMilliseconds(1), two * TimeSpan.FromMilliseconds(1)]);
+
+        _endpoints.Failed(Choose(first));
+        Choose(second);
     }
 
     [Theory]

@@ -21,6 +21,16 @@ public sealed class SagaTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task A_signal_completes_a_saga()
+    {
+        await StartAsync("paid", 1);
+
+        await _sagas.SignalAsync("paid", "paid", "by card", ShopJson.Default.String, Ending);
+
+        Assert.True((await _sagas.WaitAsync("paid", Ending)).IsCompleted);
+    }
+
+    [Fact]
     public async Task A_saga_starts_once_for_its_id()
     {
         await StartAsync("once", 1);

@@ -12,7 +12,7 @@ public sealed class TransportTests : IDisposable
     private readonly Script _script = new();
     private readonly GrainDbClient _client;
 
-    public TransportTests() => _client = new(new Transport(new GrainDbClientOptions { Endpoints = ["http://one", "http://two"] }, _script, _time)
+    public TransportTests() => _client = new(new Transport(new GrainDbClientOptions { Endpoints = ["http://one", "http://two"], PreferNearest = false }, _script, _time)
     {
         PauseAsync = (pause, _) =>
         {

@@ -8,18 +8,27 @@ namespace GrainDb.Client.Http;
 /// </summary>
 internal sealed class Call
 {
+    public const string ContextHeader = "GrainDb-Context";
+
     private readonly List<(string Name, string Value)> _headers = [];
 
     private Call(HttpMethod method, string path)
     {
         Method = method;
         Path = path;
+        Operation = method.Method;
     }
 
     public HttpMethod Method { get; }
 
     /// <summary>Path and query, encoded.</summary>
     public string Path { get; }
+
+    /// <summary>Its name in spans and metrics.</summary>
+    public string Operation { get; private set; }
+
+    /// <summary>Its keyspace in spans and metrics; null unless it has exactly one.</summary>
+    public string? Keyspace { get; private set; }
 
     public ReadOnlyMemory<byte>? Body { get; init; }
 
@@ -61,6 +70,19 @@ internal sealed class Call
     public static string WithQuery(string path, string parameter) => parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
 
     public static string WithTimeToLive(string path, TimeSpan? ttl) => WithQuery(path, ttl is { } time ? $"ttl={Durations.Format(time)}" : "");
+
+    public Call Named(string operation, string? keyspace = null)
+    {
+        (Operation, Keyspace) = (operation, keyspace);
+        return this;
+    }
+
+    public Call At(EventualLevel level) => With("GrainDb-Consistency", level switch
+    {
+        EventualLevel.One => "one",
+        EventualLevel.All => "all",
+        _ => null,
+    });
 
     public Call With(string header, string? value)
     {

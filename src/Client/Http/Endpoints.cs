@@ -1,7 +1,7 @@
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// Chooses the endpoint of a request: the first one that works. One that failed rests, and then gets a single request as a trial, while all others continue to go
+/// Chooses the endpoint of a request: the nearest one that works. One that failed rests, and then gets a single request as a trial, while all others continue to go
 /// elsewhere. If the trial succeeds, the client is back.
 /// </summary>
 internal sealed class Endpoints
@@ -9,27 +9,45 @@ internal sealed class Endpoints
     public static readonly TimeSpan FirstRest = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(10);
 
+    /// <summary>A round trip that is longer than the shortest by less than a half and this much is noise.</summary>
+    private static readonly TimeSpan Noise = TimeSpan.FromMilliseconds(0.5);
+
     private readonly TimeProvider _time;
     private readonly Lock _lock = new();
     private readonly Endpoint[] _endpoints;
 
+    /// <summary>The endpoints, the preferred one first.</summary>
+    private Endpoint[] _ranked;
+    private long _turn;
+
     public Endpoints(IEnumerable<string> addresses, TimeProvider time)
     {
         _time = time;
-        _endpoints = [.. addresses.Select(address => new Endpoint(Check(address)))];
+        _ranked = _endpoints = [.. addresses.Select(address => new Endpoint(Check(address)))];
         if (_endpoints.Length == 0)
             throw new ArgumentException("There is no endpoint; name at least one, like http://localhost:8080.", nameof(addresses));
     }
 
     public int Count => _endpoints.Length;
 
+    public IEnumerable<string> Addresses => _endpoints.Select(endpoint => endpoint.Address);
+
+    /// <summary>Prefers near endpoints from now on. Those that are about as near as the nearest keep the user's order.</summary>
+    /// <param name="roundTrips">For each of <see cref="Addresses"/>; null if it did not answer.</param>
+    public void Rank(IReadOnlyList<TimeSpan?> roundTrips)
+    {
+        var near = (roundTrips.Min() * 1.5) + Noise;
+        Endpoint[] ranked = [.. _endpoints.Zip(roundTrips).OrderBy(pair => pair.Second <= near ? TimeSpan.Zero : pair.Second ?? TimeSpan.MaxValue).Select(pair => pair.First)];
+        lock (_lock)
+            _ranked = ranked;
+    }
+
     public Endpoint Choose()
     {
         lock (_lock)
         {
             var now = _time.GetUtcNow();
-            var best = _endpoints[0];
-            foreach (var endpoint in _endpoints)
+            foreach (var endpoint in _ranked)
             {
                 if (endpoint.Rest == TimeSpan.Zero)
                     return endpoint;
@@ -38,12 +56,10 @@ internal sealed class Endpoints
                     endpoint.RestsUntil = now + endpoint.Rest; // until the trial has ended, others go elsewhere
                     return endpoint;
                 }
-
-                if (endpoint.RestsUntil < best.RestsUntil)
-                    best = endpoint;
             }
 
-            return best;
+            // All rest, as during an election: one is dead, and the others have answered 503. The dead one must not get every attempt.
+            return _ranked[_turn++ % _ranked.Length];
         }
     }
 
@@ -73,7 +89,10 @@ internal sealed class Endpoints
     private static string Check(string address) =>
         Uri.TryCreate(address, UriKind.Absolute, out var uri) && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps) && uri.Query.Length == 0
             ? uri.AbsoluteUri.TrimEnd('/')
-            : throw new ArgumentException($"'{address}' is no endpoint; it must be like http://localhost:8080.", nameof(address));
+            : throw new ArgumentException($"'{WithoutSecret(address)}' is no endpoint; it must be like http://localhost:8080.", nameof(address));
+
+    /// <summary>A comma in the place of a semicolon makes <c>Key=…</c> an address.</summary>
+    private static string WithoutSecret(string? address) => address?.Split('=', 2) is [var name, _] ? $"{name}=…" : address ?? "";
 
     /// <param name="address">The address without a slash at its end.</param>
     internal sealed class Endpoint(string address)

@@ -13,6 +13,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     public const string NoAnswer = "no_answer";
     public const string KeyNotFound = "key_not_found";
     public const string VersionMismatch = "version_mismatch";
+    public const string TooManySiblings = "too_many_siblings";
     public const string TransactionConflict = "txn_conflict";
     public const string TransactionExpired = "txn_expired";
 

@@ -3,7 +3,7 @@ using GrainDb.Client.Watching;
 
 namespace GrainDb.Client.Http;
 
-/// <summary>Sends requests: to the first endpoint that works, and again after a failure, as far as <see cref="RetryRules"/> and the time limit allow.</summary>
+/// <summary>Sends requests: to the nearest endpoint that works, and again after a failure, as far as <see cref="RetryRules"/> and the time limit allow.</summary>
 internal sealed class Transport : IDisposable
 {
     /// <summary>An answer that says that the time is over has this long to arrive.</summary>
@@ -11,12 +11,16 @@ internal sealed class Transport : IDisposable
 
     private readonly HttpClient _http;
     private readonly Endpoints _endpoints;
+    private readonly DistanceProbe? _probe;
     private readonly TimeProvider _time;
 
     public Transport(GrainDbClientOptions options, HttpMessageHandler handler, TimeProvider time)
     {
         _endpoints = new Endpoints(options.Endpoints, time);
         _http = new HttpClient(handler) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
+        if (!string.IsNullOrEmpty(options.ApiKey))
+            _http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {options.ApiKey}");
+        _probe = options.PreferNearest && _endpoints.Count > 1 ? new DistanceProbe(_endpoints, _http, time) : null;
         _time = time;
         Timeout = options.Timeout;
     }
@@ -33,7 +37,13 @@ internal sealed class Transport : IDisposable
 
     /// <returns>The answer: a success, or a refusal that repeating the request would not change.</returns>
     /// <exception cref="GrainDbException">Every attempt within the time limit failed.</exception>
-    public async Task<Answer> SendAsync(Call call, CancellationToken cancellationToken)
+    public Task<Answer> SendAsync(Call call, CancellationToken cancellationToken) =>
+        ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : RepeatAsync(call, cancellationToken);
+
+    private Task<Answer> ObserveAsync(Call call, CancellationToken cancellationToken) =>
+        ClientInstruments.ObserveAsync(call.Operation, call.Keyspace, () => RepeatAsync(call, cancellationToken), answer => answer.Failure);
+
+    private async Task<Answer> RepeatAsync(Call call, CancellationToken cancellationToken)
     {
         var began = _time.GetTimestamp();
         var isUnknown = false;
@@ -54,13 +64,14 @@ internal sealed class Transport : IDisposable
             left = Timeout - _time.GetElapsedTime(began);
             if (!mayWait || left <= TimeSpan.Zero)
                 throw new GrainDbException(RetryRules.Conclude(failure, call, isUnknown));
+            ClientInstruments.CountRetry(call.Operation, call.Keyspace, failure);
         }
     }
 
     /// <summary>Sends a request once.</summary>
     public async Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken)
     {
-        var endpoint = _endpoints.Choose();
+        var endpoint = Choose();
         using var late = new CancellationTokenSource(limit + Grace, _time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         try
@@ -82,7 +93,7 @@ internal sealed class Transport : IDisposable
     /// <exception cref="GrainDbException">The request was refused.</exception>
     public async Task<(EventStream? Stream, Failure? Failure)> OpenAsync(Call call, CancellationToken cancellationToken)
     {
-        var endpoint = _endpoints.Choose();
+        var endpoint = Choose();
         using var late = new CancellationTokenSource(Timeout + Grace, _time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         Answer answer;
@@ -120,6 +131,12 @@ internal sealed class Transport : IDisposable
     /// <summary>Whether an exception means that the whole answer did not come. The caller's own cancellation is something else.</summary>
     public static bool IsNoAnswer(Exception exception, CancellationToken cancellationToken) =>
         exception is HttpRequestException or IOException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
+
+    private Endpoints.Endpoint Choose()
+    {
+        _ = _probe?.MeasureIfDueAsync();
+        return _endpoints.Choose();
+    }
 
     private Answer Note(Endpoints.Endpoint endpoint, Answer answer)
     {

@@ -45,6 +45,7 @@ internal static class ChangeFeed
                 attempts = Math.Max(attempts, 1);
             }
 
+            ClientInstruments.CountRetry("watch", keyspace.Name, failure!);
             await transport.PauseAsync(RetryRules.PauseAfter(failure!, attempts, transport.EndpointCount), cancellationToken);
         }
     }

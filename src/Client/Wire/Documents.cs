@@ -18,8 +18,8 @@ internal sealed record HistoryPage(List<RowDocument> Versions, string? Cursor);
 /// <summary>The concurrent values of a key.</summary>
 internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 
-/// <summary>A counter.</summary>
-internal sealed record CounterDocument(long Value);
+/// <summary>A counter, set, map or register.</summary>
+internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
 /// <summary>An open interactive transaction.</summary>
 internal sealed record OpenTransaction(string Id, string ReadTimestamp);
@@ -95,5 +95,6 @@ internal sealed record RowDocument
 [JsonSerializable(typeof(RowDocument))]
 [JsonSerializable(typeof(SiblingsDocument))]
 [JsonSerializable(typeof(Saga))]
-[JsonSerializable(typeof(CounterDocument))]
+[JsonSerializable(typeof(DataTypeDocument))]
+[JsonSerializable(typeof(HashSet<string>))]
 internal sealed partial class WireJson : JsonSerializerContext;

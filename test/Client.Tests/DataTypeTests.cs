@@ -1,0 +1,76 @@
+namespace GrainDb.Client.Tests;
+
+public sealed class DataTypeTests(ClusterFixture fixture)
+{
+    private readonly GrainDbClient _db = fixture.Client;
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_set_keeps_concurrent_additions_until_they_are_removed()
+    {
+        var sets = _db.Sets("tags");
+        string[] elements = ["a", "b", "ü\"\n"];
+        await sets.RemoveAsync("set", ["a"], Ending);
+        await sets.AddAsync("set", [], Ending);
+
+        await Task.WhenAll(elements.Select(element => sets.AddAsync("set", [element], Ending)));
+        await sets.RemoveAsync("set", ["b", "missing"], Ending);
+
+        Assert.Equal(["a", "ü\"\n"], (await sets.GetAsync("set", Ending)).Order());
+        await sets.DeleteAsync("set", Ending);
+        Assert.Empty(await sets.GetAsync("set", Ending));
+    }
+
+    [Fact]
+    public async Task A_map_changes_field_by_field()
+    {
+        var maps = _db.Maps<Order>("profiles");
+        var key = new Key(new byte[] { 0, 255 });
+
+        await maps.SetManyAsync(key, [new("A", new("Ada", 1)), new("B", new("Bob", 2)), new("C", new("Cy", 3))], Ending);
+        await maps.SetAsync(key, "A", new("Ada", 4), Ending);
+        await maps.RemoveAsync(key, ["B"], Ending);
+
+        Assert.Equal(new Dictionary<string, Order> { ["A"] = new("Ada", 4), ["C"] = new("Cy", 3) }, await maps.GetAsync(key, Ending));
+        await Assert.ThrowsAsync<ValueFormatException>(() => _db.Maps<int>("profiles").GetAsync(key, Ending));
+        await maps.DeleteAsync(key, Ending);
+        Assert.Empty(await maps.GetAsync(key, Ending));
+    }
+
+    [Fact]
+    public async Task A_register_has_its_newest_value()
+    {
+        await _db.CreateKeyspaceAsync("flags", KeyspaceKind.Registers, Ending);
+        var flags = _db.Registers<bool?>("flags");
+
+        await flags.SetAsync("dark", value: true, Ending);
+        await flags.SetAsync("dark", value: false, Ending);
+
+        Assert.False(await flags.GetAsync("dark", Ending));
+        await flags.DeleteAsync("dark", Ending);
+        Assert.Null(await flags.GetAsync("dark", Ending));
+    }
+
+    [Fact]
+    public async Task A_deleted_counter_begins_at_zero()
+    {
+        var hits = _db.Counters("hits");
+        await hits.IncrementAsync("deleted", 5, cancellationToken: Ending);
+
+        await hits.DeleteAsync("deleted", Ending);
+        await hits.IncrementAsync("deleted", cancellationToken: Ending);
+
+        Assert.Equal(1, await hits.GetAsync("deleted", Ending));
+    }
+
+    [Fact]
+    public async Task A_keyspace_keeps_its_kind()
+    {
+        await _db.Counters("hits").IncrementAsync("kind", cancellationToken: Ending);
+
+        await _db.CreateKeyspaceAsync("hits", KeyspaceKind.Counters, Ending);
+        Assert.Equal("keyspace_exists", (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceAsync("hits", KeyspaceKind.LastWriterWins, Ending))).Code);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => _db.Sets("hits").DeleteAsync("kind", Ending));
+    }
+}
