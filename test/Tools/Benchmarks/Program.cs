@@ -1,10 +1,18 @@
 using BenchmarkDotNet.Running;
+using GrainDb.Benchmarks.Client;
 using GrainDb.Benchmarks.Mvcc;
 
 // dotnet run -c Release --project test/Tools/Benchmarks -- mvcc-figures
 if (args is ["mvcc-figures"])
 {
     MvccFigures.Run(1_000_000, Console.Out);
+    return 0;
+}
+
+// dotnet run -c Release --project test/Tools/Benchmarks -- client-figures http://localhost:8080
+if (args is ["client-figures", var endpoint])
+{
+    await ClientFigures.RunAsync(endpoint, Console.Out);
     return 0;
 }
 
