@@ -1,0 +1,7 @@
+using GrainDb.Worker;
+
+var builder = Host.CreateApplicationBuilder(args);
+builder.Services.AddGrainDbClient("graindb");
+builder.Services.AddHostedService<ReportWriter>();
+
+await builder.Build().RunAsync();
