@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# Runs two of each sample side by side, and checks what samples/README.md promises. Needs `dotnet build` first.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=.ci/programs.sh
+. "$root/.ci/programs.sh"
+
+start_sample() { # name sample settings...
+    start "$1" "$root/samples/$2/bin/Debug/net10.0/$2" --contentRoot "$root/samples/$2" --urls http://127.0.0.1:0 "${@:3}"
+    await "$1" 'Application started'
+}
+address_of() { sed -n 's/.*Now listening on: //p' "$1.log"; }
+ask() { curl --no-progress-meter --max-time "$hanging_seconds" "$@"; }
+statuses() { # curl's arguments: sends all requests at once, and prints how often each status came, as in "5x200 15x429"
+    ask --parallel --parallel-immediate --write-out '%{stderr}%{http_code}\n' "$@" 2>&1 >/dev/null | sort | uniq -c | awk '{ print $1 "x" $2 }' | paste -sd ' '
+}
+order() { statuses -X PUT -H 'Content-Type: application/json' -d "{\"item\":\"apple\",\"quantity\":$1}" "${@:2}"; }
+
+start_database "$root/src/Silo/bin/Debug/net10.0/graindb"
+export ConnectionStrings__graindb="$database;Timeout=60"
+
+start_sample shop1 Shop
+start_sample shop2 Shop
+one=$(address_of shop1) two=$(address_of shop2)
+expect "a delivery" '{"item":"apple","left":10}' "$(ask -X POST "$one/stock/apple?add=10")"
+start feed curl -sN "$two/stock"
+await feed '"left":10}'
+expect "an order that is sent twice" "1x200 1x201" "$(order 3 "$one/orders/4711" "$two/orders/4711")"
+expect "another order with its id" 1x422 "$(order 1 "$one/orders/4711")"
+expect "a negative quantity" 1x400 "$(order -1 "$one/orders/4712")"
+expect "20 buyers of 7 apples" "7x201 13x409" "$(order 1 "$one/orders/[1-10]" "$two/orders/[11-20]")"
+expect "the page and the order" 2x200 "$(statuses "$one/" "$one/orders/4711")"
+await feed '"left":0}'
+expect "the live stock" "10 7 6 5 4 3 2 1 0" "$(sed -n 's/.*"left":\(.*\)}/\1/p' feed.log | paste -sd ' ')"
+stop shop1
+stop shop2
+
+start_sample limiter1 RateLimiter --Window 01:00:00
+start_sample limiter2 RateLimiter --Window 01:00:00
+one=$(address_of limiter1) two=$(address_of limiter2)
+expect "20 calls with a limit of 5" "5x200 15x429" "$(statuses "$one/?[1-10]" "$two/?[1-10]")"
+[[ $(ask -i "$one") =~ Retry-After:\ 3[0-9]{3} ]] || fail "the limiter does not say when the window ends"
+stop limiter1
+stop limiter2
+
+start_sample worker1 Worker --Lease 00:00:01
+await worker1 'with fence 1'
+kill -STOP "${pids[worker1]}"
+start_sample worker2 Worker --Lease 00:00:01
+await worker2 'with fence 2'
+kill -CONT "${pids[worker1]}"
+await worker1 'refused fence 1'
+stop worker2
+written=$(grep -c 'wrote report' worker1.log)
+await worker1 'wrote report' $((written + 1))
+stop worker1
+expect "reports that were written twice" "" "$(grep -ho 'wrote report [0-9]*' worker?.log | sort | uniq -d)"

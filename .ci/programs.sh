@@ -1,0 +1,56 @@
+# shellcheck shell=bash
+# For checks that start programs. It changes to an empty directory outside the checkout. When the check ends, that and the programs go too.
+
+command -v curl >/dev/null || { echo "curl is missing"; exit 77; }
+hanging_seconds=180
+scratch=$(mktemp -d)
+cd "$scratch" || exit
+
+clean_up() {
+    local job
+    exec 2>/dev/null # the shell would report each kill after the line that says what failed
+    for job in $(jobs -p); do kill -KILL "$job" || true; done
+    wait
+    rm -rf "$scratch"
+}
+trap clean_up EXIT
+trap 'exit 130' INT TERM
+
+fail() {
+    tail -n 15 "$scratch"/*.log || true
+    echo "$*"
+    exit 1
+}
+
+expect() { # what wanted found
+    [ "$2" = "$3" ] || fail "$1: wanted '$2', found '$3'"
+}
+
+declare -A pids
+start() { # name command...: runs it in the background, with its output in NAME.log
+    : >"$scratch/$1.log"
+    "${@:2}" >>"$scratch/$1.log" 2>&1 </dev/null &
+    pids[$1]=$!
+}
+
+await() { # name text [times]: waits until the program has printed the text
+    local until=$((SECONDS + hanging_seconds))
+    while [ "$(grep -cF -- "$2" "$scratch/$1.log")" -lt "${3:-1}" ]; do
+        kill -0 "${pids[$1]}" 2>/dev/null || fail "$1 ended before it printed '$2'"
+        [ "$SECONDS" -lt "$until" ] || fail "$1 did not print '$2' within $hanging_seconds s"
+        sleep 0.1
+    done
+}
+
+stop() { # name
+    kill -TERM "${pids[$1]}"
+    wait "${pids[$1]}" || fail "$1 ended with exit code $?"
+}
+
+start_database() { # program: starts an empty database, and sets $database to its address
+    local port=$((22000 + RANDOM % 900))
+    while (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((port + 1)); done
+    database=http://127.0.0.1:$port
+    start database "$1" --http "$database" --data "$(mktemp -d -p "$scratch")"
+    await database 'graindb ready ' 3
+}
