@@ -45,7 +45,13 @@ internal sealed class CommonOptions
         var timeout = parsed.GetValue(_timeout) ?? defaultTimeout;
         if (timeout > LongestTimeout)
             throw new VerbException($"--timeout is {timeout.TotalSeconds}s; it can be at most 60s.");
-        return new Connection(new GrainDbClientOptions { Endpoints = endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries), Timeout = timeout }, key);
+        return new Connection(new GrainDbClientOptions
+        {
+            Endpoints = endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
+            ApiKey = key,
+            Timeout = timeout,
+            PreferNearest = false, // most runs end before a measurement would
+        });
 
         string? Read(string name) => shell.Variable(name)?.Trim() is { Length: > 0 } value ? value : null;
     }

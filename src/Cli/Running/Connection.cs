@@ -1,4 +1,3 @@
-using System.Net.Http.Headers;
 using System.Text.Json;
 using GrainDb.Client;
 using GrainDb.Client.Http;
@@ -15,9 +14,10 @@ internal sealed class Connection : IDisposable
 
     private readonly Transport _transport;
 
-    public Connection(GrainDbClientOptions options, string? apiKey)
+    public Connection(GrainDbClientOptions options)
     {
-        _transport = new Transport(options, new KeyHandler(apiKey), TimeProvider.System);
+        var handler = new SocketsHttpHandler { ConnectTimeout = TimeSpan.FromSeconds(2), AllowAutoRedirect = false, UseCookies = false };
+        _transport = new Transport(options, handler, TimeProvider.System);
         Client = new GrainDbClient(_transport);
     }
 
@@ -47,15 +47,5 @@ internal sealed class Connection : IDisposable
     {
         Client.Dispose();
         _transport.Dispose();
-    }
-
-    private sealed class KeyHandler(string? apiKey) : DelegatingHandler(new SocketsHttpHandler { ConnectTimeout = TimeSpan.FromSeconds(2), AllowAutoRedirect = false, UseCookies = false })
-    {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            if (apiKey is not null)
-                request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", apiKey);
-            return base.SendAsync(request, cancellationToken);
-        }
     }
 }
