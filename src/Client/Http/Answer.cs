@@ -14,7 +14,7 @@ internal sealed class Answer
     {
         _headers = response.Headers;
         Status = response.StatusCode;
-        MediaType = response.Content.Headers.ContentType?.ToString() ?? "application/octet-stream";
+        MediaType = Find(response.Content.Headers, "Content-Type") ?? "application/octet-stream";
         Body = body;
         Failure = failure;
     }
@@ -31,10 +31,10 @@ internal sealed class Answer
     /// <summary>Null for a success.</summary>
     public Failure? Failure { get; private set; }
 
-    /// <summary>The version, from the ETag; empty if the answer has none.</summary>
-    public string Version => _headers?.ETag?.Tag.Trim('"') ?? "";
+    /// <summary>The version, from the ETag; empty if the answer has none. A proxy that compresses may have made the ETag weak.</summary>
+    public string Version => Header("ETag").AsSpan().TrimStart("W/").Trim('"').ToString();
 
-    public string? Header(string name) => _headers is not null && _headers.TryGetValues(name, out var values) ? values.First() : null;
+    public string? Header(string name) => _headers is null ? null : Find(_headers, name);
 
     /// <summary>The same answer with what is known from all attempts.</summary>
     public Answer With(Failure failure)
@@ -54,4 +54,7 @@ internal sealed class Answer
     {
         return JsonSerializer.Deserialize(Require().Body.Span, type)!;
     }
+
+    /// <summary>Returns a header as it came. Parsing it would cost time, and change how a stored media type is spelled.</summary>
+    private static string? Find(HttpHeaders headers, string name) => headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;
 }

@@ -72,8 +72,8 @@ internal sealed class Transport : IDisposable
     public async Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken)
     {
         var endpoint = Choose();
-        using var late = new CancellationTokenSource(limit + Grace, _time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        using var ending = new CancellationTokenSource(limit + Grace, _time);
+        using var link = cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), ending); // cheaper than a linked source
         try
         {
             using var request = call.ToRequest(endpoint.Address, limit);
