@@ -40,7 +40,9 @@ public sealed class ConnectionTests(ClusterFixture fixture)
             parents.Enqueue(context.Request.Headers.TraceParent);
             context.Response.StatusCode = parents.Count == 1 ? 503 : 403;
         });
-        using var client = new GrainDbClient($"{server.Urls.Single()};Timeout=60");
+        var options = GrainDbClientOptions.Parse($"{server.Urls.Single()};Timeout=60");
+        options.ConfigureHandler = handler => handler.ConnectTimeout = Hanging.Limit; // a busy machine must not add a retry
+        using var client = new GrainDbClient(options);
         using var telemetry = new Telemetry();
 
         await Assert.ThrowsAsync<GrainDbException>(() => client.Keyspace("orders").PutAsync("key", "value", cancellationToken: Ending));
