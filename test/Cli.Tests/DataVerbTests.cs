@@ -139,6 +139,7 @@ public sealed class DataVerbTests(ClusterFixture fixture)
     [InlineData(2, "--ttl is '5'", "put typo a --ttl 5")]
     [InlineData(2, "Required argument missing", "put typo a --ttl")]
     [InlineData(2, "no-such-file", "put typo --file no-such-file")]
+    [InlineData(2, "--if-version is empty", "put typo a --if-version ")]
     [InlineData(2, "--limit is '0'", "scan --limit 0")]
     [InlineData(2, "is not base64", "get --key64 ?")]
     [InlineData(2, "'nowhere' is no endpoint", "get a --endpoint nowhere")]

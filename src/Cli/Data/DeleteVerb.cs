@@ -6,7 +6,7 @@ namespace GrainDb.Cli.Data;
 internal sealed class DeleteVerb : KeyspaceVerb
 {
     private readonly Argument<string> _key = KeyArgument();
-    private readonly Option<string> _ifVersion = OptionTypes.Text("--if-version", "VERSION", "Only if the key has this version.");
+    private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
 
     public DeleteVerb()
         : base("delete", """

@@ -12,7 +12,7 @@ internal sealed class PutVerb : KeyspaceVerb
     private readonly Option<string> _file = OptionTypes.Text("--file", "FILE", "Store the bytes of this file.");
     private readonly Option<string> _type = OptionTypes.Text("--content-type", "TYPE", "The media type. Default: JSON for an object or array, else text or binary.");
     private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration("--ttl", "The key disappears after this time, like 15m or 7d.");
-    private readonly Option<string> _ifVersion = OptionTypes.Text("--if-version", "VERSION", "Only if the key has this version.");
+    private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<bool> _ifAbsent = OptionTypes.Flag("--if-absent", "Only if the key does not exist.");
 
     public PutVerb()

@@ -13,6 +13,17 @@ internal static class OptionTypes
 
     public static Option<string> Keyspace() => new("--keyspace", "-k") { Description = "The keyspace.", HelpName = "NAME", DefaultValueFactory = _ => "default" };
 
+    public static Option<string> IfVersion()
+    {
+        var option = Text("--if-version", "VERSION", "Only if the key has this version.");
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: "" }])
+                result.AddError("--if-version is empty; it must be a version as put or get --json prints it.");
+        });
+        return option;
+    }
+
     public static Option<int?> Count(string name, string description) => new(name)
     {
         Description = description,
