@@ -59,7 +59,7 @@ public sealed class ImportExportTests(ClusterFixture fixture) : IDisposable
 
         Assert.Equal(["Imported 5102 rows. Skipped 1 expired row."], import.Lines);
         Assert.Equal(Enumerable.Range(1, 5099).Select(i => $"{i}").Prepend("last"), export.Members("value"));
-        Assert.Empty(import.Errors + export.Errors);
+        Assert.Equal("Warning: line 5102 repeats the key 'many/0000' of line 2. The last row of each key wins.\n", import.Errors + export.Errors);
     }
 
     [Fact]

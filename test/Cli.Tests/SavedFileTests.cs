@@ -16,6 +16,8 @@ public sealed class SavedFileTests
     [InlineData("value\tkey\r1,5\tä\r007\tb\r")]
     [InlineData("Prices, \"new;;;\n;;;\n;KEY;VALUE;\n;ä;1,5;\n\n;;;\n;b;007;\n")]
     [InlineData("key, value\nä, \"1,5\"\nb, 007\n")]
+    [InlineData("key|value|expiresAt\nä|1,5|\nb|007\n")]
+    [InlineData("key|value|expiresAt\nä|1,5\nb|007")]
     [InlineData("key|value|Content-Type|expires_at\nä|1,5\nb|007||\n")]
     [InlineData("\r\n{\"key\":\"\\u00e4\",\"value\":\"1,5\",\"expiresAt\":null}\r\n\r\n\uFEFF{\"Key\":\"b\",\"value64\":\"MDA3\",\"version\":\"1\"}")]
     public async Task Every_spelling_in_every_encoding_gives_the_same_rows(string file)
@@ -40,6 +42,7 @@ public sealed class SavedFileTests
     [InlineData("key,value\na,1\nPage 1 of 1", "Line 3: The line has only the cell")]
     [InlineData("key,value\na,1\n\uFEFFkey,value", "Line 3: The line repeats the header")]
     [InlineData("key,value\na,\"", "Line 2: The quotes")]
+    [InlineData("key,value,contentType\r\na,1000,a/b\r\nb,10", "Line 3: The file seems cut off")]
     [InlineData("key,value\n,1", "Line 2: The row has no key")]
     [InlineData("key,value,value64\na,1,MQ", "exactly one of")]
     [InlineData("key,value,contentType\na,1,text", "The content type is 'text'")]

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Cli.Files;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -8,9 +9,12 @@ namespace GrainDb.Cli.Tests;
 /// <summary>Answers that a real cluster gives only at certain moments, from a web server that follows a script.</summary>
 public sealed class ScriptedServerTests : IAsyncLifetime
 {
+    private const string OneRow = """ "readTimestamp":"1","items":[{"key":"a","value":"1","version":"1","contentType":"text/plain"}] """;
+
     private readonly ConcurrentDictionary<string, Queue<string>> _answers = new();
     private readonly ConcurrentQueue<string> _authorizations = new();
     private WebApplication _server = null!;
+    private Action<string>? _onRequest;
 
     private User User => new(_server.Urls.Single());
 
@@ -22,6 +26,7 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         _server.Run(context =>
         {
             _authorizations.Enqueue(context.Request.Headers.Authorization.ToString());
+            _onRequest?.Invoke(context.Request.Path.Value!);
             var answer = _answers.TryGetValue(context.Request.Path.Value!, out var queue) && queue.TryDequeue(out var next) ? next : """{"code":"refused","outcome":"notApplied"}""";
             if (answer.Contains("outcome", StringComparison.Ordinal))
                 (context.Response.StatusCode, context.Response.ContentType) = (400, "application/problem+json");
@@ -83,6 +88,54 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         var run = await User.RunAsync("status");
 
         Assert.Equal((health == "healthy" ? 0 : 1, health), (run.ExitCode, run.Text.Split(':')[0]));
+    }
+
+    [Fact]
+    public async Task An_export_that_fails_halfway_leaves_an_empty_file_empty()
+    {
+        using var directory = new TemporaryDirectory();
+        var path = Path.Combine(directory.Path, "made-by-mktemp");
+        await File.WriteAllTextAsync(path, "", TestContext.Current.CancellationToken);
+        Answer("/v1/kv/default", $$"""{{{OneRow}},"cursor":"more"}""");
+
+        await User.FailsAsync(3, "refused", "export", path);
+        Assert.Equal(0, new FileInfo(path).Length);
+
+        Answer("/v1/kv/default", $"{{{OneRow}}}");
+        await User.SucceedsAsync("export", path);
+        Assert.Single(File.ReadLines(path));
+    }
+
+    [Fact]
+    public async Task Standard_output_by_its_name_gets_only_the_rows()
+    {
+        Answer("/v1/kv/default", $"{{{OneRow}}}");
+
+        Assert.Equal(["a"], (await User.SucceedsAsync("export", "/dev/stdout")).Members("key"));
+    }
+
+    [Fact]
+    public Task An_export_does_not_pretend_to_be_compressed() => User.FailsAsync(2, "does not compress", "export", "all.csv.gz");
+
+    [Theory]
+    [InlineData(Importer.MaxBatchRows + 1)]
+    [InlineData(Importer.MaxBatchRows * 3)]
+    public async Task An_import_stores_nothing_more_once_its_file_has_changed(int rows)
+    {
+        using var directory = new TemporaryDirectory();
+        var path = Path.Combine(directory.Path, "rows.csv");
+        await File.WriteAllLinesAsync(path, Enumerable.Range(0, rows).Select(i => $"{i},{i}").Prepend("key,value"), TestContext.Current.CancellationToken);
+        Answer("/v1/keyspaces/default", """{"family":"strong"}""");
+        Answer("/v1/transact", """{"committed":true,"commitTimestamp":"1","results":[]}""");
+        _onRequest = route =>
+        {
+            if (route == "/v1/transact")
+                File.WriteAllText(path, "");
+        };
+
+        var run = await User.FailsAsync(2, "The file changed", "import", path);
+
+        Assert.Contains($"with {Importer.MaxBatchRows} rows stored", run.Errors, StringComparison.Ordinal);
     }
 
     private void Answer(string path, params string[] answers) => _answers[path] = new(answers);

@@ -30,6 +30,7 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, string?
             throw new VerbException($"Two columns have the name '{Shown.Cut(twice)}'. Rename one.");
 
         using var parser = new CsvParser(text, settings with { BadDataFound = RefuseOpenQuote }, leaveOpen: true);
+        bool? areRowsFull = null;
         for (Line++; parser.Read(); Line = HeaderLine + parser.RawRow + 1)
         {
             text.BeginRow();
@@ -37,8 +38,14 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, string?
             // The parser does not report a file that is cut off after a doubled quote.
             if (parser.RawRecord is [.., '"'] raw && !cells[^1].EndsWith('"') && raw.EndsWith($"{cells[^1].LastOrDefault()}\"\"", StringComparison.Ordinal))
                 throw OpenQuote(cells[^1]);
-            if (!Array.TrueForAll(cells, string.IsNullOrWhiteSpace))
-                yield return (ToFields(names, cells), null);
+            if (Array.TrueForAll(cells, string.IsNullOrWhiteSpace))
+                continue;
+            var (fields, isFull) = (ToFields(names, cells), cells.Length >= names.Length);
+            // Half a value would replace the whole one, and lose its expiry.
+            if (!isFull && areRowsFull is true && parser.RawRecord is not [.., '\r' or '\n'])
+                throw new VerbException($"The file seems cut off: it ends after {cells.Length} of {names.Length} cells. If the row is whole, end it with a line break.");
+            areRowsFull = isFull && areRowsFull is not false;
+            yield return (fields, null);
         }
     }
 

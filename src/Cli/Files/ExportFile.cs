@@ -8,6 +8,8 @@ internal sealed class ExportFile : IDisposable
     /// <summary>Null if the rows go straight to the path.</summary>
     private readonly string? _partial;
 
+    private bool _isComplete;
+
     public ExportFile(string path)
     {
         var file = new FileInfo(path);
@@ -35,6 +37,7 @@ internal sealed class ExportFile : IDisposable
         Stream.Dispose();
         if (_partial is not null)
             File.Move(_partial, _path, overwrite: true);
+        _isComplete = true;
     }
 
     public void Dispose()
@@ -47,6 +50,8 @@ internal sealed class ExportFile : IDisposable
         {
             if (_partial is not null)
                 File.Delete(_partial);
+            else if (!_isComplete && new FileInfo(_path) is { Exists: true, Length: > 0 })
+                File.WriteAllBytes(_path, []); // a plain file after all, as from mktemp: its first rows would pass for a whole export
         }
     }
 }

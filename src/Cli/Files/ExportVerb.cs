@@ -35,7 +35,8 @@ internal sealed class ExportVerb : KeyspaceVerb
         var path = context.Get(_file) ?? "-";
         var delimiter = ChooseDelimiter(context, Path.GetExtension(path).ToLowerInvariant());
         var scan = new RowScan(context.Connection, KeyspaceName(context), KeyRange.Prefix(ToKey(context, context.Get(_prefix)))) { AsOf = context.Get(_asOf), IsExact = true };
-        if (path == "-")
+        // Opened by name, a redirected output would be replaced, or get the summary among its rows.
+        if (path is "-" or "/dev/stdout" or "/dev/fd/1")
         {
             using var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress();
             await WriteAsync(scan, context.Output, delimiter, progress, cancellationToken);
@@ -58,6 +59,7 @@ internal sealed class ExportVerb : KeyspaceVerb
     private string? ChooseDelimiter(VerbContext context, string extension) => (context.Get(_format), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)), extension) switch
     {
         (_, _, ".xlsx" or ".xls" or ".ods") => throw new VerbException($"Export does not write {extension}. Spreadsheets open a file that ends in .csv."),
+        (_, _, ".gz" or ".zip" or ".zst" or ".xz" or ".bz2") => throw new VerbException("Export does not compress. Use: graindb export | gzip > FILE"),
         (FileOptionTypes.JsonLines, not null, _) => throw new VerbException("--delimiter is only for CSV."),
         (FileOptionTypes.JsonLines, _, _) => null,
         (_, { } given, _) => given,

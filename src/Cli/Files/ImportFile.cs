@@ -10,6 +10,7 @@ namespace GrainDb.Cli.Files;
 internal sealed class ImportFile(Stream stream, RowLayout layout)
 {
     private readonly long _length = stream.Length;
+    private readonly DateTime? _writtenAt = WrittenAt(stream);
 
     public string? Format { get; init; }
 
@@ -31,6 +32,7 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
         try
         {
             await pipe.CopyToAsync(file, cancellationToken);
+            await file.FlushAsync(cancellationToken); // a later write would count as a change
             return file;
         }
         catch
@@ -54,6 +56,7 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
             yield return (reader.Line, row);
         }
 
+        RequireUnchanged();
         Remarks = [.. Remark(reader as CsvRecordReader, last)];
 
         Row? Next()
@@ -64,10 +67,20 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
             }
             catch (VerbException exception)
             {
+                RequireUnchanged();
                 throw new VerbException($"Line {reader.Line}: {exception.Message}");
             }
         }
     }
+
+    /// <summary>Another program can write the file at any time. If this returns, the rows so far come from the file as it was opened.</summary>
+    public void RequireUnchanged()
+    {
+        if (stream.Length != _length || WrittenAt(stream) != _writtenAt)
+            throw new VerbException("The file changed while import read it. Wait until it is written, or import a copy.");
+    }
+
+    private static DateTime? WrittenAt(Stream stream) => stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
 
     private IEnumerable<string> Remark(CsvRecordReader? csv, Row? last)
     {

@@ -45,8 +45,6 @@ internal sealed class ImportVerb : KeyspaceVerb
         var file = new ImportFile(spool ?? input, layout) { Format = format, Encoding = context.Get(_encoding), Delimiter = delimiter };
 
         var rows = Check(context.Output, file, cancellationToken);
-        foreach (var remark in file.Remarks)
-            context.Output.Note(remark);
         if (importer is null)
             Preview(context.Output, file, cancellationToken);
         else
@@ -56,15 +54,22 @@ internal sealed class ImportVerb : KeyspaceVerb
 
     private static long Check(Output output, ImportFile file, CancellationToken cancellationToken)
     {
-        using var progress = output.Progress();
-        var rows = 0L;
-        foreach (var _ in file.Read())
+        var (rows, repeated) = (0L, new RepeatedKeys());
+        using (var progress = output.Progress())
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            progress.Show("checking the file", file.Fraction);
-            rows++;
+            foreach (var (line, row) in file.Read())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                progress.Show("checking the file", file.Fraction);
+                repeated.Add(line, row.Key);
+                rows++;
+            }
         }
 
+        foreach (var remark in file.Remarks)
+            output.Note(remark);
+        if (repeated.Warning is { } warning)
+            output.Note(warning);
         return rows;
     }
 
@@ -88,7 +93,14 @@ internal sealed class ImportVerb : KeyspaceVerb
             using var progress = output.Progress();
             foreach (var (line, row) in file.Read())
             {
-                await importer.AddAsync(line, row, cancellationToken);
+                cancellationToken.ThrowIfCancellationRequested();
+                if (importer.IsFullFor(row))
+                {
+                    file.RequireUnchanged();
+                    await importer.FlushAsync(cancellationToken);
+                }
+
+                importer.Add(line, row);
                 progress.Show($"{importer.Imported} of {rows} rows stored", (double)(importer.Imported + importer.Expired) / rows);
             }
 

@@ -29,20 +29,21 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
 
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
-    public async Task AddAsync(long line, Row row, CancellationToken cancellationToken)
+    /// <summary>Whether the batch must be flushed before it takes this row.</summary>
+    public bool IsFullFor(Row row) => _batchRows == MaxBatchRows || _batchBytes + BytesOf(row) > MaxBatchBytes;
+
+    public void Add(long line, Row row)
     {
+        if (_batchRows == 0)
+            BatchLine = line;
         if (HasExpired(row))
         {
             Expired++;
             return;
         }
 
-        var bytes = row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
-        if (_batchRows == MaxBatchRows || _batchBytes + bytes > MaxBatchBytes)
-            await FlushAsync(cancellationToken);
-        if (_batchRows++ == 0)
-            BatchLine = line;
-        _batchBytes += bytes;
+        _batchRows++;
+        _batchBytes += BytesOf(row);
         _batch[row.Key] = row;
     }
 
@@ -55,6 +56,8 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
         (_batchRows, _batchBytes) = (0, 0);
         _batch.Clear();
     }
+
+    private static int BytesOf(Row row) => row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
 
     /// <summary>The API takes only a time to live. So an expiry moves by the time that the request takes.</summary>
     private static TimeSpan? TimeToLive(Row row) => (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
