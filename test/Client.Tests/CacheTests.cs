@@ -1,4 +1,6 @@
+using System.Net;
 using GrainDb.Client.Caching;
+using GrainDb.Client.Http;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
@@ -15,6 +17,7 @@ public sealed class CacheTests : IDisposable
     private readonly IDistributedCache _cache;
     private readonly EventualKeyspace<Blob> _stored;
     private readonly HttpClient _http;
+    private readonly GrainDbClientOptions _options;
 
     public CacheTests(ClusterFixture fixture)
     {
@@ -22,6 +25,7 @@ public sealed class CacheTests : IDisposable
         _cache = _services.GetRequiredService<IDistributedCache>();
         _stored = fixture.Client.EventualKeyspace("cache");
         _http = fixture.Cluster.Nodes[0].Http;
+        _options = ClusterFixture.OptionsFor(fixture.Cluster);
     }
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
@@ -100,9 +104,48 @@ public sealed class CacheTests : IDisposable
     public void Successors_stay_stored_for_as_long_as_a_renewal_of_the_old_entry_could_live()
     {
         var old = CacheEntry.Create([1], new() { SlidingExpiration = Hour }, Now);
-        var second = CacheEntry.Create([2], new(), Now).Replacing([old.Encode()], Now);
+        var second = CacheEntry.Create([2], new() { AbsoluteExpirationRelativeToNow = Hour / 2 }, Now).Replacing([old.Encode()], Now);
 
         Assert.Equal(old.Renew(Now).TimeToLive(Now), CacheEntry.Removed.Replacing([second.Encode()], Now).TimeToLive(Now));
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(1000, 1000)]
+    [InlineData(null, 7 * 24)]
+    public void A_removal_stays_stored_until_a_copy_of_the_entry_would_expire_or_else_for_a_week(int? hours, int storedHours)
+    {
+        var old = CacheEntry.Create([1], new() { AbsoluteExpirationRelativeToNow = hours * Hour }, Now);
+
+        Assert.Equal(storedHours * Hour, CacheEntry.Removed.Replacing([old.Encode()], Now).TimeToLive(Now));
+    }
+
+    [Theory]
+    [InlineData("new")]
+    [InlineData(null)]
+    public async Task A_read_drops_an_older_sibling_that_would_outlive_the_newest(string? next)
+    {
+        await SetAsync("old", new());
+        var copy = (await FindAsync()).Values[0];
+        await (next is null ? _cache.RemoveAsync("key", Ending) : SetAsync(next, new() { AbsoluteExpirationRelativeToNow = Hour }));
+        await _stored.PutAsync($"{_prefix}key", copy, context: null, cancellationToken: Ending);
+        Assert.Contains(copy, (await FindAsync()).Values);
+
+        Assert.Equal(next, await GetAfterAsync(0));
+        Assert.DoesNotContain(copy, (await FindAsync()).Values);
+        Assert.Equal(next, await GetAfterAsync(0));
+    }
+
+    [Fact]
+    public async Task A_failed_renewal_fails_a_refresh_but_not_a_hit()
+    {
+        await SetAsync("value", new() { SlidingExpiration = Hour });
+        _time.Advance(Hour / 2);
+        using var client = new GrainDbClient(new Transport(_options, new WriteRefusingHandler(), TimeProvider.System));
+        var cache = new DistributedCache(client.EventualKeyspace("cache"), _prefix, _time);
+
+        Assert.Equal("value", await cache.GetStringAsync("key", Ending));
+        await Assert.ThrowsAsync<GrainDbException>(() => cache.RefreshAsync("key", Ending));
     }
 
     [Fact]
@@ -129,5 +172,11 @@ public sealed class CacheTests : IDisposable
     {
         _time.Advance(TimeSpan.FromMinutes(minutes));
         return _cache.GetStringAsync("key", Ending);
+    }
+
+    private sealed class WriteRefusingHandler() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.Method == HttpMethod.Put ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden)) : base.SendAsync(request, cancellationToken);
     }
 }

@@ -17,9 +17,9 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) => (await ReadAsync(KeyOf(key), token))?.Value.ToArray();
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) => (await ReadAsync(KeyOf(key), mustRenew: false, token))?.Value.ToArray();
 
-    public Task RefreshAsync(string key, CancellationToken token = default) => ReadAsync(KeyOf(key), token);
+    public Task RefreshAsync(string key, CancellationToken token = default) => ReadAsync(KeyOf(key), mustRenew: true, token);
 
     public Task SetAsync(string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
     {
@@ -42,14 +42,21 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
 
     private Key KeyOf(string key) => prefix + (key ?? throw new ArgumentNullException(nameof(key)));
 
-    private async Task<CacheEntry?> ReadAsync(Key key, CancellationToken cancellationToken)
+    private async Task<CacheEntry?> ReadAsync(Key key, bool mustRenew, CancellationToken cancellationToken)
     {
         var siblings = await keyspace.GetAsync(key, cancellationToken);
         var now = Now;
-        var entry = CacheEntry.Choose(siblings.Values, now);
-        if (entry is not null && entry.NeedsRenewal(now))
-            await WriteAsync(key, found => CacheEntry.Choose(found, now) is { } current && current.NeedsRenewal(now) ? current.Renew(now) : null, cancellationToken);
-        return entry;
+        try
+        {
+            if (CacheEntry.ToWriteBack(siblings.Values, now) is not null)
+                await WriteAsync(key, found => CacheEntry.ToWriteBack(found, now), cancellationToken);
+        }
+        catch (GrainDbException) when (!mustRenew)
+        {
+            // What was read is still right, and the next read tries the write again.
+        }
+
+        return CacheEntry.Choose(siblings.Values, now);
     }
 
     /// <summary>Replaces the values of a key by what <paramref name="change"/> makes of them, unless that is null.</summary>
