@@ -11,7 +11,8 @@ namespace GrainDb.Client;
 
 /// <summary>
 /// A GrainDb database over HTTP. Make one and use it everywhere: it is thread-safe and keeps its connections. A request that fails is sent again, to another
-/// endpoint if there is one, where it is certain that it cannot take effect twice.
+/// endpoint if there is one. Writes of strong keyspaces and increments of counters still take effect once. Other writes of eventual keyspaces can take effect
+/// twice: the first attempt can appear after a later write or removal.
 /// </summary>
 public sealed class GrainDbClient : IDisposable
 {
@@ -144,11 +145,11 @@ public sealed class GrainDbClient : IDisposable
     [RequiresDynamicCode(NeedsReflection)]
     public RegisterKeyspace<T> Registers<T>(string name) => Registers(name, Reflect<T>());
 
-    /// <summary>Creates a keyspace with the default settings of its kind. Creating it again changes nothing, so a program can do that at every start.</summary>
+    /// <summary>Creates a keyspace with the default settings of its kind. One that exists with this kind keeps its settings, so a program can call this at every start.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="kind">What it stores. This cannot change later.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind or other settings.</exception>
+    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.</exception>
     public async Task CreateKeyspaceAsync(string name, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -165,7 +166,16 @@ public sealed class GrainDbClient : IDisposable
         };
         var body = Encoding.UTF8.GetBytes(policy is null ? "{}" : $$"""{"family":"eventual","conflict":"{{policy}}"}""");
         var call = Call.Write(HttpMethod.Put, $"/v1/keyspaces/{Uri.EscapeDataString(name)}", body: body, mediaType: "application/json");
-        (await _transport.SendAsync(call.Named("create", name), cancellationToken)).Require();
+        var answer = await _transport.SendAsync(call.Named("create", name), cancellationToken);
+        if (answer.Failure?.Code == Failure.KeyspaceExists)
+        {
+            // The server also refuses if only settings differ, which an operator may have changed.
+            var existing = await _transport.SendAsync(Call.Harmless(HttpMethod.Get, call.Path).Named("describe", name), cancellationToken);
+            if (existing.Read(WireJson.Default.KeyspaceDocument) == new KeyspaceDocument(policy is null ? "strong" : "eventual", policy))
+                return;
+        }
+
+        answer.Require();
     }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.

@@ -65,6 +65,17 @@ public sealed class DataTypeTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task Creating_a_keyspace_again_accepts_the_settings_of_an_operator()
+    {
+        using var settings = new StringContent("""{"retention":"2h"}""", null, "application/json");
+        using var created = await fixture.Cluster.Nodes[0].Http.PutAsync(new Uri("/v1/keyspaces/tuned", UriKind.Relative), settings, Ending);
+        created.EnsureSuccessStatusCode();
+
+        await _db.CreateKeyspaceAsync("tuned", KeyspaceKind.Strong, Ending);
+        Assert.Equal("keyspace_exists", (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceAsync("tuned", KeyspaceKind.Siblings, Ending))).Code);
+    }
+
+    [Fact]
     public async Task A_keyspace_keeps_its_kind()
     {
         await _db.Counters("hits").IncrementAsync("kind", cancellationToken: Ending);

@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// A request that can be sent several times, to any endpoint, without harm: a write has an idempotency key or may take effect twice, and everything else changes
+/// A request that can be sent several times, to any endpoint: a write has an idempotency key or may take effect twice, and everything else changes
 /// nothing that lasts.
 /// </summary>
 internal sealed class Call
@@ -62,7 +62,7 @@ internal sealed class Call
 
     /// <summary>
     /// A write of an eventual keyspace. Done twice it can leave the value there twice. If it reaches one replica much later than the others, it can bring back a
-    /// value that was replaced. With an idempotency key it would need one certain replica, and fail while that is down.
+    /// value that was replaced or removed. With an idempotency key it would need one certain replica, and fail while that is down.
     /// </summary>
     public static Call WriteAgain(HttpMethod method, string path, ReadOnlyMemory<byte>? body = null, string? mediaType = null) =>
         new(method, path) { Body = body, MediaType = mediaType, IsWrite = true };

@@ -12,6 +12,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 {
     public const string NoAnswer = "no_answer";
     public const string KeyNotFound = "key_not_found";
+    public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";
     public const string TooManySiblings = "too_many_siblings";
     public const string TransactionConflict = "txn_conflict";

@@ -10,7 +10,8 @@ internal static class RetryRules
     private static readonly TimeSpan LeastAttempt = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Whether the same request may be sent again. After an unknown outcome that is safe because <see cref="Call"/> gives every write an idempotency key.
+    /// Whether the same request may be sent again. After an unknown outcome a <see cref="Call.Write"/> still takes effect once, because of its idempotency key.
+    /// A <see cref="Call.WriteAgain"/> has none, and can take effect twice.
     /// A transaction that met a conflict or has ended must run again as a whole, with other reads.
     /// </summary>
     public static bool MayRepeat(Failure failure, bool isInTransaction) => failure.Outcome switch

@@ -9,6 +9,9 @@ namespace GrainDb.Client.Wire;
 /// <summary>An error of the server.</summary>
 internal sealed record ProblemDocument(string? Code, string? Outcome, string? Detail, bool Retryable);
 
+/// <summary>The kind of a keyspace.</summary>
+internal sealed record KeyspaceDocument(string Family, string? Conflict);
+
 /// <summary>A page of a scan.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 
@@ -88,6 +91,7 @@ internal sealed record RowDocument
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ProblemDocument))]
+[JsonSerializable(typeof(KeyspaceDocument))]
 [JsonSerializable(typeof(ScanPage))]
 [JsonSerializable(typeof(HistoryPage))]
 [JsonSerializable(typeof(OpenTransaction))]
