@@ -18,6 +18,7 @@ internal sealed class RateLimit(RequestDelegate next, GrainDbClient db, int call
             return;
         }
 
+        // A read in the transaction would not do: a request that also writes returns no expiries.
         var wait = (await _counts.GetAsync(key, context.RequestAborted))?.ExpiresAt - DateTimeOffset.UtcNow;
         context.Response.StatusCode = StatusCodes.Status429TooManyRequests;
         context.Response.Headers.RetryAfter = $"{Math.Max(1, Math.Ceiling(wait?.TotalSeconds ?? 0))}";
