@@ -3,23 +3,32 @@ using System.Net.Http.Headers;
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// A request that can be sent several times, to any endpoint, without harm: a write has an idempotency key or may take effect twice, and everything else changes
+/// A request that can be sent several times, to any endpoint: a write has an idempotency key or may take effect twice, and everything else changes
 /// nothing that lasts.
 /// </summary>
 internal sealed class Call
 {
+    public const string ContextHeader = "GrainDb-Context";
+
     private readonly List<(string Name, string Value)> _headers = [];
 
     private Call(HttpMethod method, string path)
     {
         Method = method;
         Path = path;
+        Operation = method.Method;
     }
 
     public HttpMethod Method { get; }
 
     /// <summary>Path and query, encoded.</summary>
     public string Path { get; }
+
+    /// <summary>Its name in spans and metrics.</summary>
+    public string Operation { get; private set; }
+
+    /// <summary>Its keyspace in spans and metrics; null unless it has exactly one.</summary>
+    public string? Keyspace { get; private set; }
 
     public ReadOnlyMemory<byte>? Body { get; init; }
 
@@ -53,7 +62,7 @@ internal sealed class Call
 
     /// <summary>
     /// A write of an eventual keyspace. Done twice it can leave the value there twice. If it reaches one replica much later than the others, it can bring back a
-    /// value that was replaced. With an idempotency key it would need one certain replica, and fail while that is down.
+    /// value that was replaced or removed. With an idempotency key it would need one certain replica, and fail while that is down.
     /// </summary>
     public static Call WriteAgain(HttpMethod method, string path, ReadOnlyMemory<byte>? body = null, string? mediaType = null) =>
         new(method, path) { Body = body, MediaType = mediaType, IsWrite = true };
@@ -61,6 +70,19 @@ internal sealed class Call
     public static string WithQuery(string path, string parameter) => parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
 
     public static string WithTimeToLive(string path, TimeSpan? ttl) => WithQuery(path, ttl is { } time ? $"ttl={Durations.Format(time)}" : "");
+
+    public Call Named(string operation, string? keyspace = null)
+    {
+        (Operation, Keyspace) = (operation, keyspace);
+        return this;
+    }
+
+    public Call At(EventualLevel level) => With("GrainDb-Consistency", level switch
+    {
+        EventualLevel.One => "one",
+        EventualLevel.All => "all",
+        _ => null,
+    });
 
     public Call With(string header, string? value)
     {

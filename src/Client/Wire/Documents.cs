@@ -9,6 +9,9 @@ namespace GrainDb.Client.Wire;
 /// <summary>An error of the server.</summary>
 internal sealed record ProblemDocument(string? Code, string? Outcome, string? Detail, bool Retryable);
 
+/// <summary>The kind of a keyspace.</summary>
+internal sealed record KeyspaceDocument(string Family, string? Conflict);
+
 /// <summary>A page of a scan.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 
@@ -18,8 +21,8 @@ internal sealed record HistoryPage(List<RowDocument> Versions, string? Cursor);
 /// <summary>The concurrent values of a key.</summary>
 internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 
-/// <summary>A counter.</summary>
-internal sealed record CounterDocument(long Value);
+/// <summary>A counter, set, map or register.</summary>
+internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
 /// <summary>An open interactive transaction.</summary>
 internal sealed record OpenTransaction(string Id, string ReadTimestamp);
@@ -88,6 +91,7 @@ internal sealed record RowDocument
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ProblemDocument))]
+[JsonSerializable(typeof(KeyspaceDocument))]
 [JsonSerializable(typeof(ScanPage))]
 [JsonSerializable(typeof(HistoryPage))]
 [JsonSerializable(typeof(OpenTransaction))]
@@ -95,5 +99,6 @@ internal sealed record RowDocument
 [JsonSerializable(typeof(RowDocument))]
 [JsonSerializable(typeof(SiblingsDocument))]
 [JsonSerializable(typeof(Saga))]
-[JsonSerializable(typeof(CounterDocument))]
+[JsonSerializable(typeof(DataTypeDocument))]
+[JsonSerializable(typeof(HashSet<string>))]
 internal sealed partial class WireJson : JsonSerializerContext;
