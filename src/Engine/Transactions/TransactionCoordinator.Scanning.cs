@@ -32,10 +32,7 @@ public sealed partial class TransactionCoordinator
     {
         var hashed = keyspace.Partitioning == KeyspacePartitioning.Hash;
         var filter = hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
-        var start = hashed ? [] : query.Start.ToArray();
-        var end = hashed ? null : query.End?.ToArray();
-        if (query.ResumeKey is not null)
-            (start, end) = query.Reverse ? (start, query.ResumeKey) : (query.ResumeKey, end);
+        var (start, end) = ScanBounds.Of(query, keyspace.Partitioning);
         var items = new List<ScanItem>();
         var bytes = KeyLimits.MaxScanPageBytes;
         ServedBy? servedBy = null;

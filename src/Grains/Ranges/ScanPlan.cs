@@ -1,4 +1,5 @@
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -52,19 +53,6 @@ internal sealed class ScanPlan
         }
     }
 
-    private void Begin()
-    {
-        var hashed = _map.Keyspace.Partitioning == KeyspacePartitioning.Hash;
-        _start = hashed ? [] : _query.Start.ToArray();
-        _end = hashed ? null : _query.End?.ToArray();
-        if (_query.ResumeKey is null)
-            return;
-        if (_query.Reverse)
-            _end = _query.ResumeKey;
-        else
-            _start = _query.ResumeKey;
-    }
-
     /// <param name="routing">Who serves.</param>
     /// <param name="present">
     /// At which snapshot leaders read where the request names none; zero leaves that to the one range. A replica that does not lead names the
@@ -73,7 +61,7 @@ internal sealed class ScanPlan
     /// <param name="reader">On whose behalf, where something above the snapshot is uncertain.</param>
     private async ValueTask<ScanResult> RunAsync(ReadRouting routing, Timestamp present, TransactionReader? reader)
     {
-        Begin();
+        (_start, _end) = ScanBounds.Of(_query, _map.Keyspace.Partitioning);
         var items = new ScanRows(_map.Keyspace.Partitioning);
         var at = _query.AsOf;
         var bytes = KeyLimits.MaxScanPageBytes;
