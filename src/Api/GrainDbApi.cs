@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Conflicts;
@@ -18,6 +19,7 @@ using GrainDb.Api.Sagas;
 using GrainDb.Api.Telemetry;
 using GrainDb.Api.Topology;
 using GrainDb.Api.Transactions;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -60,6 +62,8 @@ public static class GrainDbApi
         services.AddSingleton<ApiInstruments>();
         services.AddSingleton<Operations>();
         services.AddSingleton<NodeStop>();
+        if (options.RequiresKeys)
+            services.AddSingleton<Callers>();
         services.AddSingleton<KeysApi>();
         services.AddSingleton<EventualKeysApi>();
         services.AddSingleton<CrdtApi>();
@@ -102,6 +106,7 @@ public static class GrainDbApi
         {
             openApi.AddDocumentTransformer<DocumentTransformer>();
             openApi.AddOperationTransformer<RouteDocsTransformer>();
+            openApi.AddOperationTransformer<PermissionTransformer>();
         });
         return services;
     }
@@ -120,38 +125,46 @@ public static class GrainDbApi
         app.UseMiddleware<KeyPathMiddleware>();
         app.UseMiddleware<HeadMiddleware>();
         app.UseRouting();
+        if (app.Services.GetRequiredService<ApiOptions>().RequiresKeys)
+        {
+            app.UseMiddleware<AccessMiddleware>();
+            app.UseMiddleware<AuditMiddleware>();
+        }
 
         var services = app.Services;
         var routes = app.MapGroup("").WithCacheControl(Caching.NotStored);
-        routes.MapKeys(
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapKeys(
             services.GetRequiredService<Operations>(),
             services.GetRequiredService<KeysApi>(),
             services.GetRequiredService<ScanApi>(),
             services.GetRequiredService<HistoryApi>(),
             services.GetRequiredService<BatchApi>());
-        routes.MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());
-        routes.MapConflicts(services.GetRequiredService<Operations>(), services.GetRequiredService<ConflictsApi>());
-        routes.MapWatch(services.GetRequiredService<WatchApi>());
-        routes.MapTransactions(
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapConflicts(services.GetRequiredService<Operations>(), services.GetRequiredService<ConflictsApi>());
+        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapWatch(services.GetRequiredService<WatchApi>());
+        routes.Needing(Permission.ScopedReader, Permission.ScopedReader).MapTransactions(
             services.GetRequiredService<Operations>(),
             services.GetRequiredService<TransactionsApi>(),
             services.GetRequiredService<TransactionKeysApi>(),
             services.GetRequiredService<TransactApi>());
-        routes.MapSagas(
+        routes.Needing(Permission.Reader, Permission.Operator).MapSagas(
             services.GetRequiredService<Operations>(),
             services.GetRequiredService<SagasApi>(),
             services.GetRequiredService<SagaActionsApi>(),
             services.GetRequiredService<SagaDefinitionsApi>(),
             services.GetRequiredService<SagaEventsApi>());
-        routes.MapOrders(services.GetRequiredService<Operations>(), services.GetRequiredService<OrdersApi>(), services.GetRequiredService<StockApi>());
-        routes.MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
-        routes.MapRing(services.GetRequiredService<RingApi>());
-        routes.MapRanges(services.GetRequiredService<RangesApi>());
+        routes.Needing(Permission.Reader, Permission.Writer)
+            .MapOrders(services.GetRequiredService<Operations>(), services.GetRequiredService<OrdersApi>(), services.GetRequiredService<StockApi>());
+        routes.Needing(Permission.ScopedReader, Permission.Operator).MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
+        routes.Needing(Permission.Reader, Permission.Operator).MapRing(services.GetRequiredService<RingApi>());
+        routes.Needing(Permission.Reader, Permission.Operator).MapRanges(services.GetRequiredService<RangesApi>());
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
         if (services.GetService<IClusterTopology>() is { } topology) // hosts that were written for earlier versions register none
-            routes.MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+            routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+        if (services.GetService<IApiKeyStore>() is { } keys)
+            routes.MapAccess(new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()), new AuditApi(services.GetRequiredService<IAuditLog>()));
         app.MapProblems();
-        app.MapOpenApi($"/openapi/{DocumentName}.json").WithCacheControl(Caching.Revalidated);
+        app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;
     }
 }

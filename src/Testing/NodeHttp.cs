@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -24,6 +25,7 @@ internal sealed class NodeHttp : IAsyncDisposable
     [
         typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
         typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
+        typeof(IApiKeyStore), typeof(IAuditLog),
     ];
 
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Changes;
@@ -30,6 +31,7 @@ internal sealed record WatchRequest(string Keyspace, byte[] Prefix, ulong Hash, 
         var keyspace = KeyAddress.CheckKeyspace((string)context.GetRouteValue("keyspace")!);
         var query = QueryParameters.Read(context, Parameters);
         var prefix = query.Bytes("prefix", "prefix64") ?? [];
+        Caller.Of(context)?.Require(keyspace, prefix, write: false);
         var hash = FeedCursor.Hash(keyspace, prefix);
         return new(keyspace, prefix, hash, ReadFrom(context.Request.Headers, query, hash, time), ReadWait(query), KeyRequest.ReadTimeout(context.Request.Headers));
     }

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Keys.Eventual;
@@ -31,6 +32,7 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         var query = QueryParameters.Read(context, KeyspaceParameter, CursorParameter, LimitParameter);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         var name = KeyAddress.CheckKeyspace(query.Required(KeyspaceParameter));
+        Caller.Of(context)?.Require(name, [], write: false);
         var after = query.Text(CursorParameter) is { } cursor ? ConflictCursor.Parse(cursor, name) : null;
         var limit = query.Integer(LimitParameter, DefaultLimit, 1, MaxLimit);
         if (await directory.FindAsync(name, timeout, context.RequestAborted) is null && after is not null)
@@ -52,9 +54,10 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         var headers = context.Request.Headers;
         var timeout = KeyRequest.ReadTimeout(headers);
         using var deadline = Deadline.Start(context, timeout);
-        var idempotencyKey = IdempotencyKey.Read(headers);
+        var idempotencyKey = IdempotencyKey.Read(context);
         var text = (string)context.Request.RouteValues[IdParameter]!;
         var id = ConflictId.Parse(text);
+        Caller.Of(context)?.Require(id.Keyspace, id.Key.Span, write: true);
         var keyspace = await RequireEventualAsync(id.Keyspace, timeout, context.RequestAborted);
         var level = EventualLevels.Of(headers, query, keyspace, write: true);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);

@@ -20,7 +20,10 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
 {
     private const string BadRequestEvent = "Microsoft.AspNetCore.Server.Kestrel.BadRequest";
 
-    public static void Apply(KestrelServerOptions kestrel) => kestrel.ConfigureEndpointDefaults(listen => listen.Use(next => connection => RunAsync(next, connection)));
+    public static void Apply(KestrelServerOptions kestrel) => kestrel.ConfigureEndpointDefaults(Apply);
+
+    /// <summary>An endpoint with TLS calls this again after <c>UseHttps</c>, so that the documents are encrypted too.</summary>
+    public static void Apply(ListenOptions listen) => listen.Use(next => connection => RunAsync(next, connection));
 
     public static void Subscribe(DiagnosticListener listener, ILogger logger) =>
         listener.Subscribe(new RejectionDocuments(logger), static name => name == BadRequestEvent);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Http;
@@ -23,9 +24,9 @@ internal static class IdempotencyKey
 
     /// <summary>Reads the key; null when the request has none.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">The key is empty, too long, or not printable ASCII.</exception>
-    public static string? Read(IHeaderDictionary headers)
+    public static string? Read(HttpContext context)
     {
-        if (Headers.Single(headers, Header) is not { } key)
+        if (Headers.Single(context.Request.Headers, Header) is not { } key)
             return null;
         if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
             key = bare;
@@ -33,7 +34,17 @@ internal static class IdempotencyKey
             throw BadInput.Request($"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}.");
         return key.AsSpan().ContainsAnyExceptInRange(' ', '~')
             ? throw BadInput.Request($"{Header} has characters other than printable ASCII.")
-            : key;
+            : Caller.Of(context)?.ScopeDigest is { } scopes ? InScopes(scopes, key) : key;
+    }
+
+    /// <summary>
+    /// Gives API keys with scopes their own idempotency keys, so that they can neither block requests of others nor get their stored answers. A successor with the
+    /// same scopes finds the requests of the key that it replaces.
+    /// </summary>
+    private static string InScopes(byte[] scopes, string key)
+    {
+        var bare = OtherFormOf(key) is { } other && other.Length < key.Length ? other : key;
+        return $"scope:{Convert.ToHexStringLower(SHA256.HashData([.. scopes, .. Encoding.ASCII.GetBytes(bare)]))}";
     }
 
     /// <summary>Returns a quoted key without quotes, and a bare key with quotes; null when there is no valid other form.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys.Eventual;
@@ -25,7 +26,7 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         var headers = context.Request.Headers;
         QueryParameters.Read(context);
         KeyRequest.RefuseUnsupportedHeaders(headers);
-        var idempotencyKey = IdempotencyKey.Read(headers);
+        var idempotencyKey = IdempotencyKey.Read(context);
         var timeout = KeyRequest.ReadTimeout(headers);
         var session = SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));
         if (Headers.Single(headers, Consistency.Header) is not null)
@@ -35,7 +36,7 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         var body = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var operations = Check(JsonBody.Parse(body, BatchJson.Default.BatchBody));
         using var deadline = Deadline.Start(context, timeout);
-        var steps = await _binder.BindAsync(operations, deadline.Left, context.RequestAborted);
+        var steps = await _binder.BindAsync(operations, Caller.Of(context), deadline.Left, context.RequestAborted);
         if (idempotencyKey is not null)
             SetStamps(steps, idempotencyKey, body);
         var results = await new BatchRunner(store, eventual, states, steps, deadline, context.RequestAborted).RunAsync();

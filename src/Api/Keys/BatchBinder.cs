@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Keys.Eventual;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
@@ -10,7 +11,7 @@ namespace GrainDb.Api.Keys;
 /// <summary>Converts operations with a valid shape to steps. Other errors become the failure of the step.</summary>
 internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates states, ApiOptions options, TimeProvider time)
 {
-    public async ValueTask<List<BatchStep>> BindAsync(IReadOnlyList<BatchOperation> operations, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<List<BatchStep>> BindAsync(IReadOnlyList<BatchOperation> operations, Caller? caller, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var found = new Dictionary<string, (KeyspaceDescriptor? Keyspace, Failure? Failure)>(StringComparer.Ordinal);
         var steps = new List<BatchStep>(operations.Count);
@@ -18,17 +19,18 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
         {
             var name = BatchStep.KeyspaceOf(operation);
             if (!found.TryGetValue(name, out var there))
-                found.Add(name, there = await FindAsync(name, timeout, cancellationToken));
-            steps.Add(there.Failure is { } failure ? BatchStep.Refused(failure) : Bind(operation, there.Keyspace!));
+                found.Add(name, there = await FindAsync(name, caller, timeout, cancellationToken));
+            steps.Add(there.Failure is { } failure ? BatchStep.Refused(failure) : Bind(operation, there.Keyspace!, caller));
         }
 
         return steps;
     }
 
-    private async ValueTask<(KeyspaceDescriptor? Keyspace, Failure? Failure)> FindAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<(KeyspaceDescriptor? Keyspace, Failure? Failure)> FindAsync(string name, Caller? caller, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
+            caller?.RequireKeyspace(name);
             return (await directory.RequireAsync(KeyAddress.CheckKeyspace(name), timeout, cancellationToken), null);
         }
         catch (GrainDbException refused)
@@ -37,16 +39,18 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
         }
     }
 
-    private BatchStep Bind(BatchOperation operation, KeyspaceDescriptor keyspace)
+    private BatchStep Bind(BatchOperation operation, KeyspaceDescriptor keyspace, Caller? caller)
     {
         try
         {
-            return operation switch
+            var step = operation switch
             {
                 { Put: { } put } => keyspace.Family == KeyspaceFamily.Eventual ? BindEventual(put, keyspace) : BindStrong(put),
                 { Get: { } get } => BindGet(get, keyspace),
                 _ => keyspace.Family == KeyspaceFamily.Eventual ? BindEventual(operation.Delete!, keyspace) : BindStrong(operation.Delete!),
             };
+            caller?.Require(step.Keyspace, step.Key, step.IsWrite);
+            return step;
         }
         catch (GrainDbException refused)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
@@ -25,7 +26,17 @@ internal readonly record struct KeyAddress(string Keyspace, byte[]? Key, QueryPa
         if (write)
             RefuseSystem(keyspace);
         var query = QueryParameters.Read(RawTarget.Parse(raw).Query, known);
-        return new(keyspace, ReadKey(target, query), query, transaction);
+        var key = ReadKey(target, query);
+        if (Caller.Of(context) is { } caller)
+        {
+            caller.RequireOwn(transaction);
+            if (key is null)
+                caller.RequireKeyspace(keyspace); // a scan checks its interval itself
+            else
+                caller.Require(keyspace, key, write);
+        }
+
+        return new(keyspace, key, query, transaction);
     }
 
     /// <summary>Returns the key; fails if the request has none.</summary>

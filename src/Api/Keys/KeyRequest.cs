@@ -52,7 +52,7 @@ internal readonly record struct KeyRequest(
             session,
             write ? default : Keys.Consistency.OfRead(headers, address.Query, session),
             write ? Keys.Consistency.OfWrite(headers, address.Query) : default,
-            ReadIdempotencyKey(headers, write, address.Transaction));
+            ReadIdempotencyKey(context, write, address.Transaction));
     }
 
     public static TimeSpan ReadTimeout(IHeaderDictionary headers) =>
@@ -86,11 +86,11 @@ internal readonly record struct KeyRequest(
                 + "Send the value without encoding.");
     }
 
-    private static string? ReadIdempotencyKey(IHeaderDictionary headers, bool write, TransactionId transaction)
+    private static string? ReadIdempotencyKey(HttpContext context, bool write, TransactionId transaction)
     {
         if (write && transaction.IsNone)
-            return Idempotency.IdempotencyKey.Read(headers);
-        Idempotency.IdempotencyKey.Refuse(headers, write ? "the writes take effect with the transaction's commit, which supports it." : "reads change nothing.");
+            return Idempotency.IdempotencyKey.Read(context);
+        Idempotency.IdempotencyKey.Refuse(context.Request.Headers, write ? "the writes take effect with the transaction's commit, which supports it." : "reads change nothing.");
         return null;
     }
 }

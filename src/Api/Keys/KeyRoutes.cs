@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys.Eventual;
 using GrainDb.Api.OpenApi;
@@ -114,7 +115,7 @@ internal static class KeyRoutes
 
     private static void MapBatch(IEndpointRouteBuilder routes, RequestDelegate batch) =>
         routes.MapPost("/v1/batch", batch).WithMetadata(batch.Method)
-            .WithName("postBatch").WithTags(Tag)
+            .WithName("postBatch").Needs(Permission.ScopedReader).WithTags(Tag)
             .WithSummary("Run many operations")
             .WithDescription("Runs at most 1000 operations: those on the same key in order, others in parallel. The batch is not atomic.")
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the whole batch: 10s by default, at most 60s.")

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Microsoft.AspNetCore.Http;
@@ -14,10 +15,12 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
         request.RefuseExplain();
         var query = ScanQueries.Read(request.Query, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
         var exact = request.Query.Flag(ScanQueries.ExactParameter);
+        var caller = Caller.Of(context);
+        caller?.Require(request.Keyspace, query);
         var hash = ScanCursor.Hash(request.Keyspace, query);
         if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
         {
-            var cursor = ScanCursor.Parse(text, hash);
+            var cursor = ScanCursor.Parse(SealedCursor.Open(caller, text), hash);
             query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
         }
 
@@ -25,7 +28,7 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
         if (result.Failure is not null)
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: query.ResumeKey is not null);
 
-        var next = result.ResumeKey is { } resume ? new ScanCursor(hash, result.ReadTimestamp, resume).Format() : null;
+        var next = result.ResumeKey is { } resume ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format()) : null;
         KeyHeaders.SetRead(context.Response.Headers, result.ReadTimestamp, result.Staleness, result.ServedBy, request.Session);
         await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;

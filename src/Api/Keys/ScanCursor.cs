@@ -18,6 +18,7 @@ namespace GrainDb.Api.Keys;
 ///   17+n      4  CRC-32C of all before
 /// </code>
 /// A cursor is only valid for its query. It needs no protection, because a client could request the same page with <c>asOf</c> and bounds.
+/// Only API keys with scopes could not; see <see cref="Access.SealedCursor"/>.
 /// </summary>
 /// <param name="QueryHash">Hash of its query.</param>
 /// <param name="ReadTimestamp">Snapshot of all pages.</param>

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
@@ -19,6 +20,8 @@ internal readonly record struct TransactionRequest(TransactionId Transaction, Ti
     public static TransactionRequest Read(HttpContext context, string? refuseIdempotency)
     {
         var id = context.Request.RouteValues.TryGetValue(IdParameter, out var value) ? ParseId((string?)value) : TransactionId.None;
+        if (!HttpMethods.IsGet(context.Request.Method)) // any key can ask for the outcome, also the successor of one that was revoked during a commit
+            Caller.Of(context)?.RequireOwn(id);
         QueryParameters.Read(context);
         var headers = context.Request.Headers;
         KeyRequest.RefuseUnsupportedHeaders(headers);

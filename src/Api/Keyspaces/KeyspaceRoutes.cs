@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -37,7 +38,7 @@ internal static class KeyspaceRoutes
             .WithIdempotency()
             .WithAnswer(StatusCodes.Status200OK, "The changed keyspace.", typeof(KeyspaceView))
             .WithErrors([.. Calls, .. Bodies, ErrorCode.KeyspaceNotFound, ErrorCode.UnsupportedForFamily, ErrorCode.Forbidden]);
-        group.MapDelete("/{name}", api.DeleteAsync).WithName("deleteKeyspace").WithSummary("Delete a keyspace")
+        group.MapDelete("/{name}", api.DeleteAsync).WithName("deleteKeyspace").Needs(Permission.Admin).WithSummary("Delete a keyspace")
             .WithDescription("Deletes a keyspace and all its keys.")
             .WithPath("name", "Its name.")
             .WithQuery(KeyspacesApi.ConfirmParameter, "The name again, as a confirmation.", required: true)

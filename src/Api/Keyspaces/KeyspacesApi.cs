@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
@@ -17,22 +18,26 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
         var keyspaces = await catalog.ListAsync(deadline.Token);
-        return TypedResults.Ok(new KeyspaceList([.. keyspaces.Select(KeyspaceView.Of)]));
+        var caller = Caller.Of(context);
+        return TypedResults.Ok(new KeyspaceList([.. keyspaces.Where(keyspace => caller?.Sees(keyspace.Name) != false).Select(keyspace => ViewFor(caller, keyspace))]));
     }
 
     public async Task<Ok<KeyspaceView>> GetAsync(string name, HttpContext context)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
+        var caller = Caller.Of(context);
+        if (caller?.Sees(name) == false)
+            throw Caller.OutOfScope();
         var keyspace = KeyspaceName.IsValid(name) ? await catalog.GetAsync(name, deadline.Token) : null;
-        return keyspace is null ? throw NotFound(name) : TypedResults.Ok(KeyspaceView.Of(keyspace));
+        return keyspace is null ? throw NotFound(name) : TypedResults.Ok(ViewFor(caller, keyspace));
     }
 
     public async Task<Results<Created<KeyspaceView>, Ok<KeyspaceView>>> PutAsync(string name, HttpContext context)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
-        var idempotencyKey = IdempotencyKey.Read(context.Request.Headers);
+        var idempotencyKey = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadOptionalBytesAsync(context, options.MaxRequestBytes);
         var body = bytes.Length == 0 ? new KeyspaceBody() : JsonBody.Parse(bytes, KeyspaceJson.Default.KeyspaceBody);
         var stamp = RequestHash.Stamp(idempotencyKey, "PUT /v1/keyspaces", name, bytes);
@@ -47,7 +52,7 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
-        var idempotencyKey = IdempotencyKey.Read(context.Request.Headers);
+        var idempotencyKey = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var patch = KeyspaceBinder.BindPatch(name, JsonBody.Parse(bytes, KeyspaceJson.Default.KeyspaceBody));
         if (await directory.FindAsync(name, KeyRequest.ReadTimeout(context.Request.Headers), deadline.Token) is { Family: KeyspaceFamily.Eventual })
@@ -66,11 +71,15 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         var confirmed = QueryParameters.Read(context, ConfirmParameter).Text(ConfirmParameter);
         if (confirmed != name)
             throw BadInput.Request($"This would delete the keyspace with all its keys. Confirm it with ?{ConfirmParameter}={name}.");
-        var stamp = RequestHash.Stamp(IdempotencyKey.Read(context.Request.Headers), "DELETE /v1/keyspaces", name);
+        var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), "DELETE /v1/keyspaces", name);
         var change = await catalog.DeleteAsync(name, stamp, deadline.Token);
         IdempotencyKey.SetReplay(context.Response.Headers, change.IsRepeated);
         return TypedResults.NoContent();
     }
+
+    /// <summary>Split keys are keys, so a caller sees only those in its scopes.</summary>
+    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) =>
+        KeyspaceView.Of(caller is null ? keyspace : keyspace with { SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))] });
 
     private static GrainDbException NotFound(string name) =>
         BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'.");

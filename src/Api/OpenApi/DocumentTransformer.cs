@@ -7,6 +7,7 @@ namespace GrainDb.Api.OpenApi;
 internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
 {
     public const string DocumentName = "v1";
+    public const string SecurityScheme = "apiKey";
 
     public Task TransformAsync(OpenApiDocument document, OpenApiDocumentTransformerContext context, CancellationToken cancellationToken)
     {
@@ -20,6 +21,13 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
                 + "Every error is an RFC 9457 problem document. Its outcome says whether the request took effect.",
         };
         document.Servers = [];
+        document.AddComponent<IOpenApiSecurityScheme>(SecurityScheme, new OpenApiSecurityScheme
+        {
+            Type = SecuritySchemeType.Http,
+            Scheme = "bearer",
+            Description = "An API key, where the node requires one. In each operation, x-role is the lowest role, and x-scopes says whether keys that are limited to keyspaces can use it.",
+        });
+        document.Security = [new() { [new OpenApiSecuritySchemeReference(SecurityScheme, document)] = [] }, []]; // the empty one: a node on loopback needs no key
         return Task.CompletedTask;
     }
 }

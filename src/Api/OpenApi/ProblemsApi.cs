@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
 using Microsoft.AspNetCore.Builder;
@@ -20,7 +21,7 @@ internal static class ProblemsApi
 {
     public static void MapProblems(this IEndpointRouteBuilder routes) =>
         routes.MapGet("/problems/{code}", Get)
-            .WithName("getProblem").WithTags("Errors").WithSummary("Explain an error code")
+            .WithName("getProblem").Needs(Permission.Manual).WithTags("Errors").WithSummary("Explain an error code")
             .WithPath("code", "The code of a problem document.")
             .WithAnswer(StatusCodes.Status200OK, "What the code means, and what to do.", typeof(ProblemDescription))
             .WithErrors(ErrorCode.RouteNotFound)

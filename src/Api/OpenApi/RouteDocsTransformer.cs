@@ -11,8 +11,8 @@ internal sealed class RouteDocsTransformer : IOpenApiOperationTransformer
 {
     private const string ProblemSchema = "Problem";
 
-    // Every route can refuse a malformed request, and can fail unexpectedly.
-    private static readonly ErrorCode[] EveryRoute = [ErrorCode.InvalidRequest, ErrorCode.Internal];
+    // Every route can refuse a malformed request or its API key, and can fail unexpectedly.
+    private static readonly ErrorCode[] EveryRoute = [ErrorCode.InvalidRequest, ErrorCode.Unauthenticated, ErrorCode.Forbidden, ErrorCode.RateLimited, ErrorCode.Internal];
 
     public async Task TransformAsync(OpenApiOperation operation, OpenApiOperationTransformerContext context, CancellationToken cancellationToken)
     {

@@ -39,7 +39,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
     {
         QueryParameters.Read(context);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
-        var key = IdempotencyKey.Read(context.Request.Headers);
+        var key = IdempotencyKey.Read(context);
         var body = await JsonBody.ReadAsync(context, OrderBodyJson.Default.OrderBody, options.MaxRequestBytes);
         var input = OrderBinder.Bind(body);
         var (id, unknown) = body.Id is { } chosen ? (OrderBinder.CheckId(chosen), null)

@@ -41,7 +41,7 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
     {
         QueryParameters.Read(context);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
-        var key = IdempotencyKey.Read(context.Request.Headers);
+        var key = IdempotencyKey.Read(context);
         if (ReadName(context, unnamed, out var name) is { } refused)
             return refused;
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);

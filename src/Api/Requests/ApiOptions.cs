@@ -26,6 +26,12 @@ public sealed class ApiOptions
     /// </summary>
     public IReadOnlyDictionary<string, string> EffectiveConfiguration { get; set; } = new Dictionary<string, string>();
 
+    /// <summary>Whether every request needs an API key.</summary>
+    internal bool RequiresKeys { get; set; }
+
+    /// <summary>Whether health probes need no API key although other requests do.</summary>
+    internal bool HasOpenProbes { get; set; }
+
     internal void Validate()
     {
         Require(MaxValueBytes, 1, KeyLimits.AbsoluteMaxValueBytes, nameof(MaxValueBytes));

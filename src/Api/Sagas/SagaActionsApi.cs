@@ -50,7 +50,7 @@ internal sealed class SagaActionsApi(ISagaStore sagas, ApiOptions options)
     {
         var id = SagaRequest.Route(context, SagaRequest.IdParameter);
         var headers = context.Request.Headers;
-        var stamp = RequestHash.Stamp(IdempotencyKey.Read(headers), $"POST /v1/sagas/{command.Kind}", $"{id}/{command.Target}", body);
+        var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), $"POST /v1/sagas/{command.Kind}", $"{id}/{command.Target}", body);
         var answer = await sagas.ActAsync(id, command, stamp, KeyRequest.ReadTimeout(headers), context.RequestAborted);
         if (answer.Failure is not null)
             return answer.Failure;

@@ -16,7 +16,7 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
         QueryParameters.Read(context);
         var (name, version) = (SagaRequest.Route(context, SagaRequest.NameParameter), SagaRequest.ReadVersion(context));
         var headers = context.Request.Headers;
-        var key = IdempotencyKey.Read(headers);
+        var key = IdempotencyKey.Read(context);
         var body = await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true);
         if (body.Length == 0)
             throw BadInput.Request("The body is empty; it must be a JSON object with \"steps\".");

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
@@ -60,7 +61,7 @@ internal static class SagaRoutes
     }
 
     private static void MapStart(this IEndpointRouteBuilder routes, RequestDelegate start) =>
-        routes.Map("POST", Root, start).Described().WithName("startSaga")
+        routes.Map("POST", Root, start).Described().WithName("startSaga").Needs(Permission.Writer)
             .WithSummary("Start a saga").WithDescription("Starts a saga once for its id. From then on it runs to its end, also when nodes fail.")
             .WithJsonBody(typeof(SagaStartBody), required: true)
             .WithAnswer(StatusCodes.Status202Accepted, "The start is durable, by this request or an earlier one with the same content.", typeof(SagaDocument))
@@ -119,7 +120,7 @@ internal static class SagaRoutes
         routes.MapAction(operations, actions, "resume", SagaCommandKind.Resume, needsReason: false, "resumeSaga", "Resume a saga", "Continues the saga after a pause.");
         routes.MapAction(operations, actions, "close", SagaCommandKind.Close, needsReason: true, "closeSaga", "Close a saga",
             "Ends the saga in its current state, after you have completed or undone the rest yourself. First its services record open steps as undone.");
-        routes.Map("POST", $"{One}/signals/{{name}}", operations.Endpoint("saga_signal", actions.SignalAsync)).Described().OfSaga().WithName("signalSaga")
+        routes.Map("POST", $"{One}/signals/{{name}}", operations.Endpoint("saga_signal", actions.SignalAsync)).Described().OfSaga().WithName("signalSaga").Needs(Permission.Writer)
             .WithSummary("Signal a saga").WithDescription("Sends a signal to the saga. Steps can wait for one. Only the first signal of a name counts.")
             .WithPath(SagaRequest.NameParameter, "Its name: 1 to 64 of A-Z a-z 0-9 . _ -.")
             .WithJsonBody(typeof(object), required: false)
@@ -139,6 +140,7 @@ internal static class SagaRoutes
     private static void MapAction(
         this IEndpointRouteBuilder routes, Operations operations, SagaActionsApi actions, string path, SagaCommandKind kind, bool needsReason, string name, string summary, string description) =>
         routes.Map("POST", $"{One}/{path}", operations.Endpoint($"saga_{path}", actions.Act(kind, ofStep: false, needsReason))).Described().OfSaga().WithName(name)
+            .Needs(kind == SagaCommandKind.Cancel ? Permission.Writer : Permission.Operator)
             .WithSummary(summary).WithDescription(description)
             .WithJsonBody(typeof(SagaActionBody), required: needsReason)
             .Acted();

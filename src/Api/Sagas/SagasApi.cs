@@ -26,7 +26,7 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     {
         QueryParameters.Read(context);
         var headers = context.Request.Headers;
-        var key = IdempotencyKey.Read(headers);
+        var key = IdempotencyKey.Read(context);
         var body = JsonBody.Parse(await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true), SagaBodyJson.Default.SagaStartBody);
         if (body.Definition is null)
             throw BadInput.Request("\"definition\" is missing. Give the name of a stored definition.");

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
@@ -14,10 +15,11 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
     public async ValueTask<Failure?> PostAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
-        var key = IdempotencyKey.Read(context.Request.Headers);
+        var key = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
         var asked = _binder.Bind(body, RequestHash.Stamp(key, "POST /v1/transact", "", bytes));
+        Caller.Of(context)?.Require(asked);
 
         var result = await transactions.TransactAsync(asked, request.Timeout, context.RequestAborted);
         if (result.Failure is not null)

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -29,15 +30,17 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
         var request = Read(context, write: false, ScanQueries.Parameters);
         var query = ScanQueries.Read(request.Query, asOf: Timestamp.Zero);
         var exact = request.Query.Flag(ScanQueries.ExactParameter);
+        var caller = Caller.Of(context);
+        caller?.Require(request.Keyspace, query);
         // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its writes.
         var hash = ScanCursor.Hash($"{request.Transaction}/{request.Keyspace}", query);
         if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
-            query = query with { ResumeKey = ScanCursor.Parse(text, hash).ResumeKey };
+            query = query with { ResumeKey = ScanCursor.Parse(SealedCursor.Open(caller, text), hash).ResumeKey };
 
         var result = await transactions.ScanAsync(request.Transaction, request.Keyspace, query, request.Timeout, context.RequestAborted);
         if (result.Failure is not null)
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: query.ResumeKey is not null);
-        var next = result.ResumeKey is { } resume ? new ScanCursor(hash, result.ReadTimestamp, resume).Format() : null;
+        var next = result.ResumeKey is { } resume ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format()) : null;
         KeyHeaders.SetSnapshot(context.Response.Headers, result.ReadTimestamp, result.ServedBy, request.Session);
         await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;

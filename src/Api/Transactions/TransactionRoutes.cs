@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -100,7 +101,7 @@ internal static class TransactionRoutes
             .WithErrors([.. KeyRouteDocs.ReadErrors, .. Open, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapPut(this IEndpointRouteBuilder routes, RequestDelegate put, bool inPath) =>
-        routes.MapKey("PUT", put, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "putTransactionKey")
+        routes.MapKey("PUT", put, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "putTransactionKey").Needs(Permission.ScopedWriter)
             .WithSummary(KeyRouteDocs.Summary("Store a value in a transaction", inPath))
             .WithDescription("Stores a value at the commit. Conditions are checked now, against the snapshot and the transaction's own writes, "
                 + "and again at the commit.")
@@ -112,7 +113,7 @@ internal static class TransactionRoutes
             .WithErrors([.. KeyRouteDocs.WriteErrors, .. Open]);
 
     private static void MapDelete(this IEndpointRouteBuilder routes, RequestDelegate delete, bool inPath) =>
-        routes.MapKey("DELETE", delete, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "deleteTransactionKey")
+        routes.MapKey("DELETE", delete, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "deleteTransactionKey").Needs(Permission.ScopedWriter)
             .WithSummary(KeyRouteDocs.Summary("Delete a key in a transaction", inPath))
             .WithDescription("Deletes a key at the commit. Succeeds also if the key does not exist, unless you send If-Match.")
             .WithWriteConditions()

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
@@ -16,7 +17,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: "you can simply begin another transaction, since one without a commit has no effect.");
         var body = await JsonBody.ReadOptionalAsync(context, TransactionJson.Default.TransactionBody, options.MaxRequestBytes) ?? new TransactionBody();
-        var begun = await transactions.BeginAsync(Bind(body), request.Timeout, context.RequestAborted);
+        var begun = await transactions.BeginAsync(Bind(body) with { Owner = Caller.Of(context)?.Key.Id }, request.Timeout, context.RequestAborted);
         if (begun.Failure is not null)
             return begun.Failure;
         context.Response.StatusCode = StatusCodes.Status201Created;
@@ -30,6 +31,8 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         var request = TransactionRequest.Read(context, refuseIdempotency: "reads change nothing.");
         if (await transactions.FindAsync(request.Transaction, request.Timeout, context.RequestAborted) is not { } view)
             return TransactionRequest.NotFound(request.Transaction);
+        if (Caller.Of(context)?.Owns(view.Id) == false)
+            view = view with { Reason = null }; // it can name the owner's keyspaces
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.WriteAsJsonAsync(TransactionState.Of(view), context.RequestAborted);
         return null;
@@ -38,7 +41,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     public async ValueTask<Failure?> CommitAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
-        var key = IdempotencyKey.Read(context.Request.Headers);
+        var key = IdempotencyKey.Read(context);
         await RequireNoBodyAsync(context);
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
         var result = await transactions.CommitAsync(request.Transaction, stamp, request.Timeout, context.RequestAborted);

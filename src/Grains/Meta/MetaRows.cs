@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
@@ -96,6 +97,7 @@ internal static class MetaRows
     public const string OperationPrefix = "operation/";
     public const string PlanPrefix = "plan/";
     public const string SplitPrefix = "split/";
+    public const string ApiKeyPrefix = "apikey/";
     public const string BalancerKey = "balancer";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
@@ -127,6 +129,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(CatalogRow))]
 [JsonSerializable(typeof(KeyspaceRow))]
 [JsonSerializable(typeof(NodeRow))]
+[JsonSerializable(typeof(ApiKey))]
 [JsonSerializable(typeof(RangeDescriptor))]
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Text;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
@@ -24,6 +25,7 @@ internal sealed class MetaSnapshot
         var (keyspaces, ranges, nodes) = (rows.Keyspaces, rows.Ranges, rows.Nodes);
         KeyspaceRows = keyspaces;
         Nodes = nodes;
+        ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
         Operations = rows.Operations;
         Plans = rows.Plans;
         Balancer = rows.Balancer;
@@ -51,6 +53,8 @@ internal sealed class MetaSnapshot
 
         public List<NodeRow> Nodes { get; } = [];
 
+        public List<ApiKey> ApiKeys { get; } = [];
+
         public List<MoveRow> Moves { get; } = [];
 
         public List<SplitRow> Splits { get; } = [];
@@ -71,6 +75,9 @@ internal sealed class MetaSnapshot
     public IReadOnlyList<KeyspaceRow> KeyspaceRows { get; }
 
     public IReadOnlyList<NodeRow> Nodes { get; }
+
+    /// <summary>API keys by id.</summary>
+    public FrozenDictionary<string, ApiKey> ApiKeys { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -159,6 +166,9 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.NodePrefix:
                     known.Nodes.Add(MetaRows.Decode<NodeRow>(row.Value));
+                    break;
+                case MetaRows.ApiKeyPrefix:
+                    known.ApiKeys.Add(MetaRows.Decode<ApiKey>(row.Value));
                     break;
                 case MetaRows.MovePrefix:
                     known.Moves.Add(MetaRows.Decode<MoveRow>(row.Value));

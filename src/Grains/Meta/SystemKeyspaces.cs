@@ -31,6 +31,11 @@ internal static class SystemKeyspaces
     /// <summary>Effect records of steps whose services lie outside the database.</summary>
     public const string Calls = "system.calls";
 
+    /// <summary>The audit log. A database has it only from the first entry on.</summary>
+    public const string Audit = "system.audit";
+
+    public static KeyspaceDescriptor AuditKeyspace { get; } = new() { Name = Audit, Partitioning = KeyspacePartitioning.Range, Partitions = 1 };
+
     public static KeyspaceDescriptor MetaKeyspace { get; } = new() { Name = Meta };
 
     public static KeyspaceDescriptor DefaultKeyspace { get; } = new() { Name = Default };

@@ -2,6 +2,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -24,7 +25,7 @@ internal sealed class TransactionStore(
             return TransactionBegun.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
-        var id = context.NewId();
+        var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
         return await CallAsync(
             id,
             (grain, _) => grain.BeginAsync(options),

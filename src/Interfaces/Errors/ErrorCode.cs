@@ -140,4 +140,13 @@ public enum ErrorCode
 
     /// <summary>No such operation, or it ended long ago.</summary>
     OperationNotFound,
+
+    /// <summary>The API key is missing, wrong, expired or revoked.</summary>
+    Unauthenticated,
+
+    /// <summary>The API key has sent more requests than its limit; retry after a pause.</summary>
+    RateLimited,
+
+    /// <summary>No such API key.</summary>
+    ApiKeyNotFound,
 }

@@ -44,7 +44,12 @@ public sealed record TransactionOptions(
     [property: Id(0)] IsolationLevel? Isolation,
     [property: Id(1)] bool ReadOnly,
     [property: Id(2)] Timestamp AsOf,
-    [property: Id(3)] TimeSpan Duration);
+    [property: Id(3)] TimeSpan Duration)
+{
+    /// <summary>The id of the API key that begins it; null for none. The transaction's id then shows that it belongs to this key.</summary>
+    [Id(4)]
+    public string? Owner { get; init; }
+}
 
 /// <summary>The result of beginning a transaction, or of keeping it alive.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.transaction-begun")]

@@ -11,8 +11,23 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>Data directory, absolute. A node uses the directory of its name in it.</summary>
     public string DataDirectory => Values.Get(Settings.Data);
 
-    /// <summary>Address and port of HTTP: on loopback, or in <see cref="SingleNodeOptions.InsecureNetwork"/>.</summary>
+    /// <summary>Address and port of HTTP.</summary>
     public HttpBinding Http => Values.Get(Settings.Http);
+
+    /// <summary>Whether HTTP requests need an API key. They do on every address but those of loopback and of the network that the operator has opened.</summary>
+    public bool RequiresKeys => Values.Get(Settings.Auth) == "keys" || !(Http.IsLoopback || Values.Find(Settings.InsecureNetwork)?.Contains(Http.Address!) == true);
+
+    /// <summary>Whether health probes need no API key although other requests do.</summary>
+    public bool HasOpenProbes => Values.Get(Settings.Probes) == "open";
+
+    /// <summary>The file for one more admin key; null for none.</summary>
+    public string? NewAdminKey => Values.Get(Settings.NewAdminKey);
+
+    /// <summary>The PEM file of the certificate; null without HTTPS.</summary>
+    public string? TlsCertificate => Values.Get(Settings.TlsCertificate);
+
+    /// <summary>The PEM file of its private key; null if that is in the certificate's file.</summary>
+    public string? TlsKey => Values.Get(Settings.TlsKey);
 
     /// <summary>
     /// Further names of this server that requests can have in <c>Host</c>, besides loopback names and that of <see cref="Http"/>.

@@ -14,7 +14,7 @@ internal static class SettingRules
     private const int MaxAllowedHosts = 256;
     private const double MaxWeight = 1000;
     private const string NameBound = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";
-    private const string NoSecurityYet = "this version has no authentication, so it serves on loopback addresses only (localhost, 127.0.0.1, [::1])";
+    private const string LoopbackOnly = "the silo and gateway ports have no authentication, so they listen only on loopback addresses";
 
     /// <summary>RFC 1918, and the unique local addresses of RFC 4193.</summary>
     private static readonly IPNetwork[] PrivateNetworks =
@@ -44,6 +44,18 @@ internal static class SettingRules
 
     public static string FullPath(string text) => text.Length == 0 || text.Contains('\0') ? throw new FormatException("must be a directory") : Path.GetFullPath(text);
 
+    public static string? OptionalFile(string text) => text.Length == 0 ? null : text.Contains('\0') ? throw new FormatException("must be a file") : Path.GetFullPath(text);
+
+    public static string? TlsFile(string text, HttpBinding http, bool isRequired) => (OptionalFile(text), http.IsHttps) switch
+    {
+        (null, true) when isRequired => throw new FormatException($"must name a PEM file ({Settings.TlsCertificate.Option}), because {Settings.Http.Key} begins with https://"),
+        (not null, false) => throw new FormatException($"needs an https:// address in {Settings.Http.Option}"),
+        var (path, _) => path,
+    };
+
+    public static Func<SettingText, string> OneOf(params string[] words) =>
+        text => words.Contains(text.Value) ? text.Value : throw new FormatException($"must be {string.Join(" or ", words)}");
+
     public static MembershipChoice MembershipTable(string text)
     {
         var colon = text.IndexOf(':', StringComparison.Ordinal);
@@ -69,23 +81,21 @@ internal static class SettingRules
         return MayServeOn(address, insecure) ? address : throw OutsideOf(insecure);
     }
 
-    public static HttpBinding HttpAddress(string text, IPNetwork? insecure)
+    public static HttpBinding HttpAddress(string text)
     {
-        const string Form = "must be http://HOST:PORT without a path";
+        const string Form = "must be http://HOST:PORT or https://HOST:PORT without a path";
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Host.Length == 0
             || uri.PathAndQuery != "/" || uri.Fragment.Length > 0 || uri.UserInfo.Length > 0)
             throw new FormatException(Form);
-        if (uri.Scheme == Uri.UriSchemeHttps)
-            throw new FormatException("https is not available in this version, must be http://HOST:PORT");
-        if (uri.Scheme != Uri.UriSchemeHttp)
+        if (uri.Scheme != Uri.UriSchemeHttp && uri.Scheme != Uri.UriSchemeHttps)
             throw new FormatException(Form);
 
         var isLocalhost = uri.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
         IPAddress? address = null;
-        if (!isLocalhost && (!IPAddress.TryParse(uri.DnsSafeHost, out address) || !MayServeOn(address, insecure)))
-            throw OutsideOf(insecure);
+        if (!isLocalhost && !IPAddress.TryParse(uri.DnsSafeHost, out address))
+            throw new FormatException("the host must be localhost or an IP address of this machine; 0.0.0.0 means all");
         var port = uri.Port > 0 ? uri.Port : FreePorts.Take(address ?? IPAddress.Loopback, 1)[0];
-        return new HttpBinding(uri.DnsSafeHost, address, port);
+        return new HttpBinding(uri.DnsSafeHost, address, port) { Scheme = uri.Scheme };
     }
 
     public static IReadOnlyList<string> HostNames(string text)
@@ -120,7 +130,7 @@ internal static class SettingRules
     private static bool MayServeOn(IPAddress address, IPNetwork? insecure) => IPAddress.IsLoopback(address) || insecure?.Contains(address) == true;
 
     private static FormatException OutsideOf(IPNetwork? insecure) =>
-        new(insecure is null ? NoSecurityYet : $"{NoSecurityYet} and on those of {Settings.InsecureNetwork.Key} {insecure}");
+        new($"{LoopbackOnly} and on those of {Settings.InsecureNetwork.Option} {insecure}".TrimEnd());
 
     /// <summary>Returns a name in the form of requests; null if it is invalid. <c>*</c> alone is invalid, because it would allow requests from every web page.</summary>
     private static string? HostOf(string text)

@@ -61,14 +61,54 @@ public static class Settings
         Help = "also permits addresses of this private network, as in 10.0.0.0/24. DANGEROUS: there is no\nauthentication, so every machine there can read and change all data",
     };
 
-    public static readonly Setting<HttpBinding> Http = new("Http", SettingScope.Both, text => HttpAddress(text.Value, text.Others.Find(InsecureNetwork)))
+    public static readonly Setting<HttpBinding> Http = new("Http", SettingScope.Both, text => HttpAddress(text.Value))
     {
         Option = "--http",
         Placeholder = "URL",
         Default = "http://localhost:8080",
         DefaultOfNode = "http://127.0.0.1:8080",
         Format = http => http.Url,
-        Help = "address of the HTTP API; loopback only",
+        Help = "address of the HTTP API, http:// or https://; off loopback it requires API keys",
+    };
+
+    public static readonly Setting<string?> TlsCertificate = new("TlsCertificate", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: true))
+    {
+        Option = "--tls-cert",
+        Placeholder = "FILE",
+        Default = "",
+        Help = "certificate and chain for HTTPS, as PEM; read again when it changes",
+    };
+
+    public static readonly Setting<string?> TlsKey = new("TlsKey", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: false))
+    {
+        Option = "--tls-key",
+        Placeholder = "FILE",
+        Default = "",
+        Help = "its private key, as PEM, unless that is in the same file",
+    };
+
+    public static readonly Setting<string> Auth = new("Auth", SettingScope.Both, OneOf("auto", "keys"))
+    {
+        Option = "--auth",
+        Placeholder = "MODE",
+        Default = "auto",
+        Help = "keys: require API keys also on loopback and in --insecure-network",
+    };
+
+    public static readonly Setting<string> Probes = new("Probes", SettingScope.Both, OneOf("auto", "open"))
+    {
+        Option = "--probes",
+        Placeholder = "MODE",
+        Default = "auto",
+        Help = "open: /health needs no API key even where other routes do",
+    };
+
+    public static readonly Setting<string?> NewAdminKey = new("NewAdminKey", SettingScope.Both, text => OptionalFile(text.Value))
+    {
+        Option = "--new-admin-key",
+        Placeholder = "FILE",
+        Default = "",
+        Help = "create one more admin key and write it to FILE, unless FILE exists",
     };
 
     public static readonly Setting<IReadOnlyList<string>> AllowedHosts = new("AllowedHosts", SettingScope.Both, text => HostNames(text.Value))
@@ -85,7 +125,7 @@ public static class Settings
         Option = "--advertise",
         Placeholder = "ADDRESS",
         Default = "127.0.0.1",
-        Help = "address of this node for other nodes; loopback only",
+        Help = "address of this node for other nodes; loopback, or of --insecure-network",
     };
 
     public static readonly Setting<int> SiloPort = new("SiloPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
@@ -205,6 +245,7 @@ public static class Settings
     public static readonly IReadOnlyList<Setting> All =
     [
         Nodes, Data, Node, Membership, Bootstrap, InsecureNetwork, Http, AllowedHosts, Advertise, SiloPort, GatewayPort, Region, Weight, ClusterId,
+        TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
         SagaRetentionHours, DeadNodeMinutes, LogLevel, LogFormat, OtlpEndpoint,
     ];

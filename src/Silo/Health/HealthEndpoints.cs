@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http.HttpResults;
@@ -15,7 +16,7 @@ public static class HealthEndpoints
 
     public static void MapHealth(this IEndpointRouteBuilder routes)
     {
-        var health = routes.MapGroup("/health").WithTags("Health").WithCacheControl(Caching.NotStored);
+        var health = routes.MapGroup("/health").Needs(Permission.Probe).WithTags("Health").WithCacheControl(Caching.NotStored);
         health.MapGet("/live", Live).WithName("GetLiveness").WithSummary("Check liveness")
             .WithDescription("Succeeds while the process answers. Checks nothing else.");
         health.MapGet("/ready", ReadyAsync).WithName("GetReadiness").WithSummary("Check readiness")

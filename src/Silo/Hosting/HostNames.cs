@@ -6,7 +6,7 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Refuses requests whose <c>Host</c> header does not name this server. There is no authentication, so without this check any web page could read
+/// Refuses requests whose <c>Host</c> header does not name this server. Without API keys and this check, any web page could read
 /// data from a server on loopback, through a host name that resolves to 127.0.0.1.
 /// </summary>
 internal sealed class HostNames(RequestDelegate next, ServerOptions options)

@@ -1,5 +1,8 @@
 using GrainDb.Api;
+using GrainDb.Api.Access;
+using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Health;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -21,12 +24,15 @@ public static class HttpHosting
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(connections);
-        builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections));
+        var certificate = options.TlsCertificate is { } path ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System) : null;
+        builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
 
         builder.Services.AddRouting();
         builder.Services.AddGrainDbApi(new ApiOptions
         {
             MaxValueBytes = options.MaxValueBytes,
+            RequiresKeys = options.RequiresKeys,
+            HasOpenProbes = options.HasOpenProbes,
             Stopping = connections.Closed,
             EffectiveConfiguration = options.Values.Shown().ToDictionary(),
         });
@@ -42,16 +48,22 @@ public static class HttpHosting
             return next(context);
         });
         application.MapGrainDbApi(); // first, because it converts exceptions of all that follows to problem documents
-        application.UseMiddleware<HostNames>(options);
+        if (!options.RequiresKeys || options.AllowedHosts.Count > 0) // a foreign web page has no key
+            application.UseMiddleware<HostNames>(options);
         application.MapStartPage(options);
         application.MapHealth();
-        application.MapPrometheusScrapingEndpoint("/metrics").WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).WithCacheControl(Caching.NotStored);
+        application.MapPrometheusScrapingEndpoint("/metrics").WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).WithCacheControl(Caching.NotStored)
+            .Needs(Permission.Reader with { IsPage = true });
         application.MapScalarApiReference("/docs", scalar =>
         {
             scalar.WithTitle("GrainDb").DisableDefaultFonts().DisableTelemetry().DisableAgent().DisableMcp().HideClientButton(); // load and call nothing outside this server
             scalar.ShowDeveloperTools = DeveloperToolsVisibility.Never; // they upload the document
-        });
-        application.MapOrleansDashboard("/dashboard").ExcludeFromDescription();
+            if (options.RequiresKeys)
+                scalar.AddPreferredSecuritySchemes(DocumentTransformer.SecurityScheme);
+        }).Needs(Permission.Manual);
+        application.MapOrleansDashboard("/dashboard").ExcludeFromDescription().Needs(Permission.Operator with { IsPage = true });
+        if (options.RequiresKeys)
+            application.RequirePermissions();
     }
 
     /// <summary>Runs when the answer starts, because problem documents first clear the headers.</summary>
@@ -61,15 +73,21 @@ public static class HttpHosting
         return Task.CompletedTask;
     }
 
-    private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpConnections connections)
+    private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpConnections connections, HttpsCertificate? certificate)
     {
         kestrel.Limits.MaxConcurrentConnections = MaxConnections;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.KeepAliveTimeout = KeepAlive;
         kestrel.Limits.RequestHeadersTimeout = HeaderPatience;
         if (binding.Address is { } address)
-            kestrel.Listen(address, binding.Port, connections.Configure); // not in ConfigureEndpointDefaults, which would replace that of the API
+            kestrel.Listen(address, binding.Port, ConfigureEndpoint); // not in ConfigureEndpointDefaults, which would replace that of the API
         else
-            kestrel.ListenLocalhost(binding.Port, connections.Configure);
+            kestrel.ListenLocalhost(binding.Port, ConfigureEndpoint);
+
+        void ConfigureEndpoint(ListenOptions listen)
+        {
+            connections.Configure(listen);
+            certificate?.Configure(listen);
+        }
     }
 }

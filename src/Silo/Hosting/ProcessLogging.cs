@@ -1,3 +1,4 @@
+using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Logging.Console;
 
@@ -34,7 +35,7 @@ public static class ProcessLogging
                     (true, true, "yyyy-MM-ddTHH:mm:ss.fffZ ", LoggerColorBehavior.Disabled));
         logging.ClearProviders();
         logging.Services.AddSingleton<ConsoleLoggerProvider>();
-        logging.Services.AddSingleton<ILoggerProvider>(services => new PacedLogging(services.GetRequiredService<ConsoleLoggerProvider>(), TimeProvider.System));
+        logging.Services.AddSingleton<ILoggerProvider>(services => new PacedLogging(new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()), TimeProvider.System));
         logging.Services.Configure<ConsoleLoggerOptions>(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
     }
 }

@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Silo.Access;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
@@ -69,7 +71,9 @@ public sealed class Server : IAsyncDisposable
         await _errors.WriteLineAsync(_options.Values.Describe());
         if (_options is SingleNodeOptions { InsecureNetwork: { } network })
             await _errors.WriteLineAsync($"graindb: WARNING: this node serves the network {network} without authentication: "
-                + "every machine there can read and change all data");
+                + "every machine there can read and change all data" + (_options.RequiresKeys ? " through the silo and gateway ports, which API keys do not protect" : ""));
+        if (_options is { RequiresKeys: true, Http: { IsLoopback: false, IsHttps: false } })
+            await _errors.WriteLineAsync($"graindb: WARNING: API keys and data cross the network unencrypted; use https:// with {Settings.TlsCertificate.Option}");
         if (CollectorSettings.Read(_configuration, _options.OtlpEndpoint).Problem is { } problem)
             await _errors.WriteLineAsync($"graindb: WARNING: {problem}");
         foreach (var plan in NodePlan.For(_options, _size))
@@ -104,6 +108,11 @@ public sealed class Server : IAsyncDisposable
         catch (OperationCanceledException) when (shutdown.Token.IsCancellationRequested)
         {
             // The process was asked to stop, perhaps during its start.
+        }
+        catch (StartRefusedException)
+        {
+            await StopAsync(byOperator: false);
+            throw;
         }
 
         return await StopAsync(shutdown.ByOperator);
@@ -174,6 +183,8 @@ public sealed class Server : IAsyncDisposable
     private void Prepare()
     {
         DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory);
+        if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
+            DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!);
         FreePorts.RequireFree(Settings.Http.Option!, _options.Http.Address ?? IPAddress.Loopback, _options.Http.Port);
         switch (_options)
         {
@@ -230,8 +241,23 @@ public sealed class Server : IAsyncDisposable
     /// <summary>Prints a line for each node when it becomes ready. The log says why a node is not ready yet.</summary>
     private async Task AnnounceAsync(CancellationToken cancellationToken)
     {
+        if (_options.RequiresKeys || _options.NewAdminKey is not null)
+            await ProvideAdminKeyAsync(cancellationToken);
         await Task.WhenAll(_hosts.Select(node => AnnounceAsync(node.Name, node.Host, cancellationToken)));
         _readiness.MarkStarted();
+    }
+
+    /// <summary>Runs before the ready lines, so that a script that waits for them finds the file.</summary>
+    private async Task ProvideAdminKeyAsync(CancellationToken cancellationToken)
+    {
+        var (node, host) = _hosts[0];
+        await host.Services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
+        var file = new AdminKeyFile(host.Services.GetRequiredService<IApiKeyStore>(), host.Services.GetRequiredService<IAuditLog>(), node, _time);
+        var directory = _options is EmbeddedOptions ? _options.DataDirectory : Path.Combine(_options.DataDirectory, node); // nodes can share a data directory
+        if (_options.NewAdminKey is { } path)
+            await _errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");
+        if (_options.RequiresKeys)
+            await _errors.WriteLineAsync($"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}");
     }
 
     private async Task AnnounceAsync(string node, IHost host, CancellationToken cancellationToken)

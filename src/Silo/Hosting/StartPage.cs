@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Encodings.Web;
+using GrainDb.Api.Access;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 
@@ -9,7 +10,7 @@ namespace GrainDb.Silo.Hosting;
 internal static class StartPage
 {
     public static void MapStartPage(this IEndpointRouteBuilder routes, ServerOptions options) =>
-        routes.MapGet("/", context => WriteAsync(context, AddressOf(context.Request, options))).ExcludeFromDescription();
+        routes.MapGet("/", context => WriteAsync(context, AddressOf(context.Request, options))).Needs(Permission.Manual).ExcludeFromDescription();
 
     /// <summary>Returns the address in the request, because that works for this client. People copy it in commands, so it must be a plain host name.</summary>
     private static string AddressOf(HttpRequest request, ServerOptions options) =>
@@ -22,11 +23,12 @@ internal static class StartPage
         headers.CacheControl = "no-cache";
         headers.ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
         headers.XContentTypeOptions = "nosniff";
-        return context.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(Render(address)), context.RequestAborted).AsTask();
+        return context.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(Render(address, needsKey: Caller.Of(context) is not null)), context.RequestAborted).AsTask();
     }
 
-    internal static string Render(string address)
+    internal static string Render(string address, bool needsKey = false)
     {
+        var curl = needsKey ? "curl --oauth2-bearer $KEY" : "curl";
         var url = HtmlEncoder.Default.Encode(address);
         return $$"""
             <!doctype html>
@@ -49,9 +51,9 @@ internal static class StartPage
             <p>{{HtmlEncoder.Default.Encode(Usage.Version)}}, a distributed, transactional key-value database.</p>
             <h2>Try it</h2>
             <p>Store a value, read it, see its versions:</p>
-            <pre>curl -X PUT -d hello {{url}}/v1/kv/default/greeting
-            curl -i {{url}}/v1/kv/default/greeting
-            curl {{url}}/v1/history/default/greeting</pre>
+            <pre>{{curl}} -X PUT -d hello {{url}}/v1/kv/default/greeting
+            {{curl}} -i {{url}}/v1/kv/default/greeting
+            {{curl}} {{url}}/v1/history/default/greeting</pre>
             <h2>Go on</h2>
             <dl>
             <dt><a href="/docs">API reference</a></dt><dd>All routes, with examples to run (<a href="/openapi/v1.json">OpenAPI document</a>).</dd>

@@ -65,6 +65,7 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
                 var operation = item.GetProperty(method.ToLowerInvariant());
                 Assert.False(string.IsNullOrWhiteSpace(operation.GetProperty("summary").GetString()), $"{what} has no summary");
                 Assert.False(string.IsNullOrWhiteSpace(operation.GetProperty("operationId").GetString()), $"{what} has no name");
+                Assert.True(operation.TryGetProperty("x-role", out _), $"{what} has no role");
                 var parameters = operation.TryGetProperty("parameters", out var list) ? list.EnumerateArray().ToList() : [];
                 var named = parameters.Where(parameter => parameter.GetProperty("in").GetString() == "path").Select(parameter => parameter.GetProperty("name").GetString());
                 Assert.Equal(route.RoutePattern.Parameters.Select(parameter => parameter.Name).Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));

@@ -87,6 +87,20 @@ public sealed class ServerOptionsReaderTests
         Assert.Equal(("eu", 0.5, "c-1"), (options.Region, options.Weight, options.ClusterId));
     }
 
+    [Theory]
+    [InlineData("--http http://localhost:1", false)]
+    [InlineData("--http http://[::1]:1", false)]
+    [InlineData("--http http://localhost:1 --auth keys", true)]
+    [InlineData("--http http://0.0.0.0:1", true)]
+    [InlineData("--http http://[::]:1", true)]
+    [InlineData("--http http://10.0.0.1:1", true)]
+    [InlineData("--http http://10.0.0.1:1 --insecure-network 10.0.0.0/24", false)]
+    [InlineData("--http http://10.0.0.1:1 --insecure-network 10.0.0.0/24 --auth keys", true)]
+    [InlineData("--http http://10.0.1.1:1 --insecure-network 10.0.0.0/24", true)]
+    [InlineData("--http http://0.0.0.0:1 --insecure-network 10.0.0.0/24", true)]
+    public void Keys_are_required_on_every_address_but_loopback_and_the_opened_network(string arguments, bool requiresKeys) =>
+        Assert.Equal(requiresKeys, Read([.. OneNode, .. arguments.Split(' ')]).RequiresKeys);
+
     [Fact]
     public void Addresses_of_a_network_that_was_opened_are_served_and_so_is_loopback()
     {
@@ -123,7 +137,7 @@ public sealed class ServerOptionsReaderTests
         {
             const string Name = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";
             const string Private = "must be a network within 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, fc00::/7, as in 10.0.0.0/24";
-            const string Loopback = "this version has no authentication, so it serves on loopback addresses only (localhost, 127.0.0.1, [::1])";
+            const string Loopback = "the silo and gateway ports have no authentication, so they listen only on loopback addresses and on those of --insecure-network";
             return new TheoryData<string[], string>
             {
                 { ["--nodes", "0"], "--nodes 0: must be a whole number from 1 to 16" },
@@ -133,17 +147,17 @@ public sealed class ServerOptionsReaderTests
                 { ["--nodes", " 3"], "--nodes ' 3': must be a whole number from 1 to 16" },
                 { ["--nodes", "99999999999999999999"], "--nodes 99999999999999999999: must be a whole number from 1 to 16" },
                 { ["--data", ""], "--data '': must be a directory" },
-                { ["--http", "localhost:8080"], "--http localhost:8080: must be http://HOST:PORT without a path" },
-                { ["--http", "http://localhost:8080/x"], "--http http://localhost:8080/x: must be http://HOST:PORT without a path" },
-                { ["--http", "http://u:p@localhost:1"], "--http http://u:p@localhost:1: must be http://HOST:PORT without a path" },
-                { ["--http", "ftp://localhost"], "--http ftp://localhost: must be http://HOST:PORT without a path" },
-                { ["--http", "http://localhost:70000"], "--http http://localhost:70000: must be http://HOST:PORT without a path" },
-                { ["--http", "a\nb"], "--http 'a?b': must be http://HOST:PORT without a path" },
-                { ["--http", "https://localhost:8080"], "--http https://localhost:8080: https is not available in this version, must be http://HOST:PORT" },
-                { ["--http", "http://0.0.0.0:8080"], $"--http http://0.0.0.0:8080: {Loopback}" },
-                { ["--http", "http://*:8080"], "--http http://*:8080: must be http://HOST:PORT without a path" },
-                { ["--http", "http://[::]:8080"], $"--http http://[::]:8080: {Loopback}" },
-                { ["--http", "http://example.com:8080"], $"--http http://example.com:8080: {Loopback}" },
+                { ["--http", "localhost:8080"], "--http localhost:8080: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "http://localhost:8080/x"], "--http http://localhost:8080/x: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "http://u:p@localhost:1"], "--http http://u:p@localhost:1: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "ftp://localhost"], "--http ftp://localhost: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "http://localhost:70000"], "--http http://localhost:70000: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "a\nb"], "--http 'a?b': must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "https://localhost:8080"], "GrainDb:TlsCertificate '': must name a PEM file (--tls-cert), because Http begins with https://" },
+                { ["--tls-cert", "a.pem"], "--tls-cert a.pem: needs an https:// address in --http" },
+                { ["--auth", "off"], "--auth off: must be auto or keys" },
+                { ["--http", "http://*:8080"], "--http http://*:8080: must be http://HOST:PORT or https://HOST:PORT without a path" },
+                { ["--http", "http://example.com:8080"], "--http http://example.com:8080: the host must be localhost or an IP address of this machine; 0.0.0.0 means all" },
                 { ["--silo-port", "1"], "--silo-port: only with --node" },
                 { ["--region", "eu"], "--region: only with --node" },
                 { [.. OneNode, "--nodes", "3"], "--nodes: not with --node" },
@@ -157,8 +171,7 @@ public sealed class ServerOptionsReaderTests
                 { [.. OneNode, "--gateway-port", "x"], "--gateway-port x: must be a whole number from 0 to 65535" },
                 { [.. OneNode, "--advertise", "here"], "--advertise here: must be an IP address" },
                 { [.. OneNode, "--advertise", "10.0.0.1"], $"--advertise 10.0.0.1: {Loopback}" },
-                { [.. OneNode, "--insecure-network", "10.0.0.0/24", "--advertise", "10.0.1.1"], $"--advertise 10.0.1.1: {Loopback} and on those of InsecureNetwork 10.0.0.0/24" },
-                { [.. OneNode, "--insecure-network", "10.0.0.0/24", "--http", "http://0.0.0.0:1"], $"--http http://0.0.0.0:1: {Loopback} and on those of InsecureNetwork 10.0.0.0/24" },
+                { [.. OneNode, "--insecure-network", "10.0.0.0/24", "--advertise", "10.0.1.1"], $"--advertise 10.0.1.1: {Loopback} 10.0.0.0/24" },
                 { [.. OneNode, "--insecure-network", "0.0.0.0/0"], $"--insecure-network 0.0.0.0/0: {Private}" },
                 { [.. OneNode, "--insecure-network", "8.0.0.0/7"], $"--insecure-network 8.0.0.0/7: {Private}" },
                 { [.. OneNode, "--insecure-network", "193.0.0.0/24"], $"--insecure-network 193.0.0.0/24: {Private}" },

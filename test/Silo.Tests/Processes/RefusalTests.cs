@@ -40,8 +40,12 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public async Task An_address_that_is_not_loopback() =>
-        Assert.Contains("serves on loopback addresses only", await RefusedAsync("--http", "http://0.0.0.0:8080"), StringComparison.Ordinal);
+    public async Task A_certificate_that_does_not_exist()
+    {
+        await using var process = GrainDbProcess.Start(_directory.Path, "--http", "https://127.0.0.1:0", "--tls-cert", "absent.pem");
+        Assert.Equal(2, await process.ExitAsync(TestContext.Current.CancellationToken));
+        Assert.Contains("absent.pem: must be a PEM certificate", LastOfTwoLines(process), StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task A_network_that_was_opened_is_warned_of_at_every_start()

@@ -52,7 +52,7 @@ internal readonly record struct EventualRequest(
             KeyRequest.ReadTimeout(headers),
             EventualLevels.Of(headers, address.Query, keyspace, write),
             write ? ContextText.Parse(Headers.Single(headers, KeyRequest.ContextHeader), KeyRequest.ContextHeader, key, states) : default,
-            write ? Idempotency.IdempotencyKey.Read(headers) : null);
+            write ? Idempotency.IdempotencyKey.Read(context) : null);
     }
 
     public bool Explain => Query.Flag(KeyRequest.ExplainParameter);

@@ -1,0 +1,102 @@
+using System.Security.Cryptography;
+using System.Text;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.AspNetCore.Http;
+
+namespace GrainDb.Api.Access;
+
+/// <summary>
+/// The API key of a request, and the checks of its scopes. A handler checks before it looks anything up, so that a refusal does not tell what exists.
+/// </summary>
+internal sealed class Caller(ApiKey key, TimeProvider time, CancellationToken ended)
+{
+    public ApiKey Key => key;
+
+    /// <summary>Cancelled when the key is revoked or expires.</summary>
+    public CancellationToken Ended => ended;
+
+    /// <summary>Null without a limit.</summary>
+    public RequestRate? Rate { get; } = key.RequestsPerSecond is { } limit ? new(limit, time) : null;
+
+    /// <summary>The same for keys with the same scopes; null for a key without scopes.</summary>
+    public byte[]? ScopeDigest { get; } = key.Scopes is null ? null : SHA256.HashData(Encoding.ASCII.GetBytes(
+        string.Join(',', key.Scopes.Select(scope => $"{scope.Keyspace}:{Convert.ToHexString(scope.Prefix)}").Order(StringComparer.Ordinal))));
+
+    /// <summary>Null if this node requires no keys.</summary>
+    public static Caller? Of(HttpContext context) => context.Features.Get<Caller>();
+
+    /// <summary>Whether the caller may learn that a keyspace exists.</summary>
+    public bool Sees(string keyspace) => key.Scopes is null || HasScopeIn(key.Scopes, keyspace);
+
+    /// <summary>Whether the caller can use every key that begins with <paramref name="prefix"/>.</summary>
+    public bool Covers(string keyspace, ReadOnlySpan<byte> prefix)
+    {
+        if (key.Scopes is not { } scopes)
+            return true;
+        for (var i = 0; i < scopes.Count; i++)
+        {
+            if (scopes[i].Keyspace == keyspace && prefix.StartsWith(scopes[i].Prefix))
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Requires that the caller can use some keys of a keyspace.</summary>
+    public void RequireKeyspace(string keyspace)
+    {
+        if (keyspace.StartsWith("system.", StringComparison.Ordinal))
+            throw BadInput.Of(ErrorCode.Forbidden, "System keyspaces are closed to all API keys.");
+        if (!Sees(keyspace))
+            throw OutOfScope();
+    }
+
+    /// <summary>Requires that the caller can use a key, and so all keys that begin with it.</summary>
+    public void Require(string keyspace, ReadOnlySpan<byte> prefix, bool write)
+    {
+        if (write && key.Role < Role.Writer)
+            throw BadInput.Of(ErrorCode.Forbidden, "A write needs an API key with the role writer.");
+        RequireKeyspace(keyspace);
+        if (!Covers(keyspace, prefix))
+            throw OutOfScope();
+    }
+
+    /// <summary>Requires that one scope contains the whole interval of a scan.</summary>
+    public void Require(string keyspace, ScanQuery scan)
+    {
+        RequireKeyspace(keyspace);
+        if (key.Scopes?.Any(scope => scope.Keyspace == keyspace && Contains(scope.Prefix, scan)) == false)
+            throw OutOfScope();
+    }
+
+    public void Require(TransactRequest request)
+    {
+        foreach (var check in request.Checks)
+            Require(check.Keyspace, check.Key.Span, write: false);
+        foreach (var read in request.Reads)
+            Require(read.Keyspace, read.Start.Span, write: false); // a key or a prefix: the route has no other intervals
+        foreach (var write in request.Writes)
+            Require(write.Keyspace, write.Write.Key.Span, write: true);
+    }
+
+    public bool Owns(TransactionId transaction) => TransactionOwner.Owns(key.Id, transaction);
+
+    public void RequireOwn(TransactionId transaction)
+    {
+        if (!transaction.IsNone && !Owns(transaction))
+            throw BadInput.Of(ErrorCode.Forbidden, "Only the API key that began a transaction can use it.");
+    }
+
+    public static GrainDbException OutOfScope() =>
+        BadInput.Of(ErrorCode.Forbidden, "The request reaches outside the keyspaces and prefixes of its API key. A scan or a feed must stay within one prefix.");
+
+    private static bool HasScopeIn(IReadOnlyList<KeyScope> scopes, string keyspace) => scopes.Any(scope => scope.Keyspace == keyspace);
+
+    private static bool Contains(byte[] prefix, ScanQuery scan) =>
+        scan.Start.Span.StartsWith(prefix)
+        && (ScanQuery.EndOfPrefix(prefix) is not { } limit || (scan.End is { } end && end.Span.SequenceCompareTo(limit.Span) <= 0));
+}

@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using GrainDb.Interfaces.Access;
+
+namespace GrainDb.Api.Access;
+
+/// <summary>The API keys that were used at this node. Ends the running requests of those that are revoked or expire.</summary>
+internal sealed class Callers : IDisposable
+{
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The sources are never disposed: they have no timers, and requests may still use their tokens.</summary>
+    private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(StringComparer.Ordinal);
+
+    private readonly IApiKeyStore _keys;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+
+    public Callers(IApiKeyStore keys, TimeProvider time)
+    {
+        _keys = keys;
+        _time = time;
+        _timer = time.CreateTimer(_ => Sweep(), state: null, SweepInterval, SweepInterval);
+    }
+
+    /// <summary>Returns the caller who has this secret; null if it is wrong, expired or revoked.</summary>
+    /// <exception cref="Interfaces.Errors.GrainDbException">This node does not know the key, and the meta range does not answer.</exception>
+    public async ValueTask<Caller?> FindAsync(ReadOnlyMemory<char> secret, CancellationToken cancellationToken)
+    {
+        if (ApiKeySecret.IdOf(secret.Span) is not { } id)
+            return null;
+        var key = _keys.Find(id);
+        if (key is null)
+        {
+            // Another node may just have created it. All requests share one refresh, so wrong keys cannot flood the meta range.
+            await _keys.RefreshAsync(cancellationToken);
+            key = _keys.Find(id);
+        }
+
+        if (key is null || !ApiKeySecret.Matches(key, secret.Span) || key.HasExpired(_time))
+            return null;
+        if (_byId.TryGetValue(id, out var known))
+            return known.Caller;
+        var ended = new CancellationTokenSource();
+        return _byId.GetOrAdd(id, (new Caller(key, _time, ended.Token), ended)).Caller;
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private void Sweep()
+    {
+        foreach (var (id, _) in _byId)
+        {
+            if (_keys.Find(id)?.HasExpired(_time) != false && _byId.TryRemove(id, out var removed))
+                _ = removed.Ended.CancelAsync();
+        }
+    }
+}

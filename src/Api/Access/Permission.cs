@@ -1,0 +1,34 @@
+using GrainDb.Interfaces.Access;
+
+namespace GrainDb.Api.Access;
+
+/// <summary>The API keys that a route admits. Every route has one as metadata (<see cref="RoutePermissions"/>); the last one counts.</summary>
+/// <param name="Role">The lowest role.</param>
+internal sealed record Permission(Role Role)
+{
+    public static readonly Permission Reader = new(Role.Reader);
+    public static readonly Permission Writer = new(Role.Writer);
+    public static readonly Permission Operator = new(Role.Operator);
+    public static readonly Permission Admin = new(Role.Admin);
+    public static readonly Permission ScopedReader = Reader with { AdmitsScopes = true };
+    public static readonly Permission ScopedWriter = Writer with { AdmitsScopes = true };
+
+    /// <summary>For pages that are the same in every database.</summary>
+    public static readonly Permission Manual = ScopedReader with { IsPage = true };
+
+    public static readonly Permission Probe = Manual with { IsProbe = true };
+
+    /// <summary>Whether keys with scopes pass too. The route's handler must then check everything that it touches with the <see cref="Caller"/>.</summary>
+    public bool AdmitsScopes { get; init; }
+
+    /// <summary>
+    /// Whether a GET can have the key as the password of Basic authentication. A browser adds that password also to requests that a foreign page causes,
+    /// so no route with data or effects accepts it.
+    /// </summary>
+    public bool IsPage { get; init; }
+
+    /// <summary>Whether <see cref="ApiOptions.HasOpenProbes"/> opens the route.</summary>
+    public bool IsProbe { get; init; }
+
+    public static string NameOf(Role role) => role.ToString().ToLowerInvariant();
+}

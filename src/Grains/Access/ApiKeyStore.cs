@@ -1,0 +1,38 @@
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Access;
+
+namespace GrainDb.Grains.Access;
+
+/// <summary>API keys as rows of the meta range. Every node checks that range each second anyway, so a revocation needs no message of its own.</summary>
+internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyStore
+{
+    public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
+
+    public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;
+
+    public async Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (snapshot.ApiKeys.ContainsKey(key.Id))
+                return true;
+            if (unless(snapshot.ApiKeys.Values))
+                return false;
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)], cancellationToken))
+                return true;
+        }
+    }
+
+    public async Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (!snapshot.ApiKeys.TryGetValue(id, out var key))
+                return null;
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Delete(MetaRows.ApiKeyPrefix + id)], cancellationToken))
+                return key;
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Access;
+
+/// <summary>
+/// The audit log as rows of <see cref="SystemKeyspaces.Audit"/>. The first entry creates that keyspace, so a database without API keys has no range for it.
+/// An entry is written before its act and replaced after it. So a crash in between leaves an entry without a status.
+/// </summary>
+internal sealed partial class AuditLog(
+    NodeOptions node, MetaCache meta, KeyspaceCatalog keyspaces, SystemTransactions transactions, IKeyValueStore keys, HybridLogicalClock clock, TimeProvider time, ILogger<AuditLog> logger)
+    : IAuditLog
+{
+    private static readonly TimeSpan Retention = TimeSpan.FromDays(365);
+
+    /// <summary>How long an act waits for its entry. The node keeps trying to store the entry after that.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan StoreTime = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+
+    public async Task<AuditEntry> BeginAsync(string action, string target, ApiKey? by, string? address)
+    {
+        var now = clock.Now().ToString();
+        var id = now + RandomNumberGenerator.GetHexString(AuditEntry.IdLength - now.Length, lowercase: true);
+        var entry = new AuditEntry(id, time.GetUtcNow(), node.Name, by?.Id, by?.Name, address, action, target, Status: null, Detail: null);
+        await RecordAsync(entry);
+        return entry;
+    }
+
+    public Task EndAsync(AuditEntry entry, int status, string? detail) => RecordAsync(entry with { Status = status, Detail = detail });
+
+    public async Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var budget = new TimeBudget(time, timeout);
+        var entries = new List<AuditEntry>();
+        var resume = before is null ? null : Encoding.ASCII.GetBytes(before);
+        do
+        {
+            var query = new ScanQuery(default, End: null, Timestamp.Zero, limit - entries.Count, Reverse: true, KeysOnly: false, resume);
+            var page = await keys.ScanAsync(SystemKeyspaces.Audit, query, default, budget.Left, cancellationToken);
+            if (page.Failure is { } failure)
+                return failure.Code == ErrorCode.KeyspaceNotFound ? [] : throw new GrainDbException(failure);
+            entries.AddRange(page.Items.Select(row => JsonSerializer.Deserialize<AuditEntry>(row.Value.Span, JsonSerializerOptions.Web)!));
+            resume = page.ResumeKey;
+        }
+        while (resume is not null && entries.Count < limit);
+        return entries;
+    }
+
+    private async Task RecordAsync(AuditEntry entry)
+    {
+        var json = JsonSerializer.Serialize(entry, JsonSerializerOptions.Web);
+        Recorded(logger, json);
+        await StoreAsync(entry, json).WaitAsync(Patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task StoreAsync(AuditEntry entry, string json)
+    {
+        var key = Encoding.ASCII.GetBytes(entry.Id);
+        var request = new TransactRequest
+        {
+            // A beginning that is stored late must not replace the end.
+            Checks = entry.Status is null ? [new TransactCheck(SystemKeyspaces.Audit, key, CheckKind.NotExists, Timestamp.Zero, default)] : [],
+            Writes = [new(SystemKeyspaces.Audit, new KeyWrite(key, WriteKind.Put, Encoding.UTF8.GetBytes(json), MetaRows.ContentType, WriteCondition.None, Retention), Increment: null)],
+        };
+        var budget = new TimeBudget(time, StoreTime);
+        while (await TryStoreAsync(request, budget.Left) is { } reason)
+        {
+            if (await budget.TryPauseAsync(RetryPause, CancellationToken.None))
+                continue;
+            NotStored(logger, reason, json);
+            return;
+        }
+    }
+
+    /// <returns>Why the entry may not be stored; null if it is.</returns>
+    private async Task<string?> TryStoreAsync(TransactRequest request, TimeSpan timeout)
+    {
+        try
+        {
+            // The default keyspace is created only while the database has no other.
+            if (meta.Current is not { Catalog.IsFresh: false } snapshot)
+                return "the database is being created";
+            if (snapshot.FindActive(SystemKeyspaces.Audit) is null)
+                await keyspaces.EnsureAsync(SystemKeyspaces.AuditKeyspace, CancellationToken.None);
+            return (await transactions.TransactAsync(request, timeout, CancellationToken.None)).Failure?.Detail;
+        }
+        catch (Exception exception)
+        {
+            return exception.Message;
+        }
+    }
+
+    [LoggerMessage(2150, LogLevel.Information, "audit: {Entry}")]
+    private static partial void Recorded(ILogger logger, string entry);
+
+    [LoggerMessage(2151, LogLevel.Error, "the audit log may lack an entry ({Reason}): {Entry}")]
+    private static partial void NotStored(ILogger logger, string reason, string entry);
+}

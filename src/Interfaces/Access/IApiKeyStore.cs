@@ -1,0 +1,18 @@
+namespace GrainDb.Interfaces.Access;
+
+/// <summary>The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the meta range does not answer.</summary>
+internal interface IApiKeyStore
+{
+    /// <summary>Finds a key in this node's copy, which is about a second old while the meta range answers.</summary>
+    ApiKey? Find(string id);
+
+    /// <summary>Updates this node's copy, and returns all keys.</summary>
+    Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken);
+
+    /// <summary>Stores a key, unless the stored keys match <paramref name="unless"/>. A repetition has no further effect.</summary>
+    /// <returns>Whether the key is stored.</returns>
+    Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken);
+
+    /// <returns>The removed key; null if there was none.</returns>
+    Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken);
+}

@@ -1,0 +1,93 @@
+using System.Text;
+using GrainDb.Api.Access;
+using GrainDb.Api.Admin;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Silo.Exit;
+
+namespace GrainDb.Silo.Access;
+
+/// <summary>
+/// Creates an admin key, and writes its secret to a file that only the server's user can read. The steps are: (1) write the secret to <c>FILE.new</c>,
+/// (2) store the key, (3) rename the file. So the file never holds a key that was not stored, and the next start completes what a crash left after (2).
+/// </summary>
+internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string node, TimeProvider time)
+{
+    public const string DefaultName = "admin.key";
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Creates a key unless the database has a valid admin key. Of nodes that start together, one does.</summary>
+    /// <returns>What to tell the operator.</returns>
+    public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken) =>
+        await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken)
+            ? $"the first admin key is in {path}"
+            : $"the oldest admin key is '{(await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken)).Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
+
+    /// <summary>Creates one more key unless the file exists.</summary>
+    /// <returns>What to tell the operator.</returns>
+    public async Task<string> AddAsync(string path, CancellationToken cancellationToken) =>
+        !Path.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken) ? $"a new admin key is in {path}" : $"no new admin key was created, because {path} exists";
+
+    private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
+
+    private async Task<bool> TryCreateAsync(string path, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    {
+        var pending = path + ".new";
+        try
+        {
+            var stored = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
+            var left = File.Exists(pending) ? (await File.ReadAllTextAsync(pending, cancellationToken)).Trim() : null;
+            var key = left is null ? null : stored.FirstOrDefault(each => IsAdmin(each) && ApiKeySecret.Matches(each, left));
+            if (key is null && !unless(stored))
+                key = await TryStoreAsync(pending, $"{Path.GetFileName(path)} of {node}", unless, cancellationToken);
+            if (key is null)
+            {
+                File.Delete(pending);
+                return false;
+            }
+
+            await audit.EndAsync(await audit.BeginAsync("createApiKey", path, by: null, address: null), StatusCodes.Status201Created, ApiKeysApi.Describe(key));
+            File.Move(pending, path, overwrite: true);
+            return true;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException($"cannot write the admin key to {path}: {exception.Message.ReplaceLineEndings(" ")}", exception);
+        }
+    }
+
+    private async Task<ApiKey?> TryStoreAsync(string pending, string name, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    {
+        var (key, secret) = ApiKeySecret.Create(name, Role.Admin, time);
+        Write(pending, secret);
+        return await RetryAsync(() => keys.TryAddAsync(key, unless, cancellationToken), cancellationToken) ? key : null;
+    }
+
+    private static void Write(string path, string secret)
+    {
+        File.Delete(path); // only a new file gets the mode, and is certainly no link
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        using var file = new FileStream(path, options);
+        file.Write(Encoding.ASCII.GetBytes(secret + "\n"));
+        file.Flush(flushToDisk: true);
+    }
+
+    /// <summary>Waits for the meta range as long as the start of a node does: until the operator stops it. The node's log says what is missing.</summary>
+    private async Task<T> RetryAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await attempt();
+            }
+            catch (GrainDbException)
+            {
+                await Task.Delay(RetryPause, time, cancellationToken);
+            }
+        }
+    }
+}

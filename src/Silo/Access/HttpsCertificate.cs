@@ -1,0 +1,113 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using GrainDb.Api.Errors;
+using GrainDb.Api.Requests;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Exit;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace GrainDb.Silo.Access;
+
+/// <summary>
+/// The operator's certificate, from PEM files. A new connection reads the files again, at most once a second. That costs an idle node nothing, and also notices
+/// a replaced link or directory, which a file watcher misses.
+/// </summary>
+internal sealed partial class HttpsCertificate
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly string _certificatePath;
+    private readonly string _keyPath;
+    private readonly TimeProvider _time;
+    private (string Certificate, string Key) _loaded;
+
+    /// <summary>A replaced one is left to the garbage collector, because handshakes may still use it.</summary>
+    private SslStreamCertificateContext _current;
+
+    private string? _problem;
+    private long _checked;
+
+    /// <exception cref="StartRefusedException">The files do not hold a certificate and its private key.</exception>
+    public HttpsCertificate(string certificatePath, string? keyPath, TimeProvider time)
+    {
+        (_certificatePath, _keyPath, _time, _checked) = (certificatePath, keyPath ?? certificatePath, time, time.GetTimestamp());
+        try
+        {
+            _loaded = Read();
+            _current = Parse(_loaded);
+        }
+        catch (Exception exception) when (IsOfFiles(exception))
+        {
+            throw new StartRefusedException(
+                $"{Settings.TlsCertificate.Option} {certificatePath}: must be a PEM certificate whose unencrypted private key is in {_keyPath}: {exception.Message.ReplaceLineEndings(" ")}", exception);
+        }
+    }
+
+    public void Configure(ListenOptions listen)
+    {
+        var logger = listen.ApplicationServices.GetRequiredService<ILogger<HttpsCertificate>>();
+        listen.Protocols = HttpProtocols.Http1; // as without TLS: a node that stops ends its connections with "Connection: close"
+        listen.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            OnConnection = async _ =>
+            {
+                await SocketThreadMiddleware.LeaveAsync(); // a socket's thread must not read files
+                return new SslServerAuthenticationOptions { ServerCertificateContext = GetCurrent(logger) };
+            },
+        });
+        RejectionDocuments.Apply(listen);
+    }
+
+    /// <summary>Returns the certificate in the files. While they are unusable, as between the renewal of one and of the other, it returns the last good one.</summary>
+    public SslStreamCertificateContext GetCurrent(ILogger logger)
+    {
+        lock (_lock)
+        {
+            if (_time.GetElapsedTime(_checked) < CheckInterval)
+                return _current;
+            _checked = _time.GetTimestamp();
+            try
+            {
+                if (Read() is var found && found != _loaded)
+                {
+                    (_current, _loaded) = (Parse(found), found);
+                    var end = _current.TargetCertificate.NotAfter.ToUniversalTime();
+                    Reloaded(logger, _certificatePath, end);
+                }
+
+                _problem = null;
+            }
+            catch (Exception exception) when (IsOfFiles(exception))
+            {
+                if (_problem != exception.Message)
+                    NotReloaded(logger, _certificatePath, exception.Message);
+                _problem = exception.Message;
+            }
+
+            return _current;
+        }
+    }
+
+    private (string Certificate, string Key) Read() => (File.ReadAllText(_certificatePath), File.ReadAllText(_keyPath));
+
+    private static SslStreamCertificateContext Parse((string Certificate, string Key) pem)
+    {
+        var certificate = X509Certificate2.CreateFromPem(pem.Certificate, pem.Key);
+        if (OperatingSystem.IsWindows()) // its TLS cannot use a key that is only in memory
+            certificate = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(pem.Certificate);
+        return SslStreamCertificateContext.Create(certificate, chain, offline: true);
+    }
+
+    private static bool IsOfFiles(Exception exception) => exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException;
+
+    [LoggerMessage(2152, LogLevel.Information, "HTTPS uses the new certificate in {Path}, which is valid until {End:u}")]
+    private static partial void Reloaded(ILogger logger, string path, DateTime end);
+
+    [LoggerMessage(2153, LogLevel.Error, "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason}")]
+    private static partial void NotReloaded(ILogger logger, string path, string reason);
+}

@@ -1,0 +1,64 @@
+using GrainDb.Api.Access;
+using GrainDb.Api.Tests.Fakes;
+using GrainDb.Interfaces.Access;
+using GrainDb.Silo.Access;
+using GrainDb.Support;
+
+namespace GrainDb.Api.Tests.Access;
+
+public sealed class AdminKeyFileTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly FakeAccess _keys = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string KeyPath => Path.Combine(_directory.Path, "admin.key");
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task Only_one_node_writes_the_first_key_and_the_others_name_it()
+    {
+        await Of("node1").EnsureFirstAsync(KeyPath, Token);
+
+        Assert.Equal("the oldest admin key is 'admin.key of node1'", await Of("node2").EnsureFirstAsync(KeyPath + "2", Token));
+        await AssertOneFileAsync(keys: 1);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_start_after_a_crash_leaves_a_file_with_a_valid_key(bool wasStored)
+    {
+        var (key, secret) = ApiKeySecret.Create("first", Role.Admin, TimeProvider.System);
+        await File.WriteAllTextAsync(KeyPath + ".new", secret + "\n", Token);
+        await _keys.TryAddAsync(key, unless: _ => !wasStored, Token);
+
+        await Of("node1").EnsureFirstAsync(KeyPath, Token);
+
+        await AssertOneFileAsync(keys: 1);
+    }
+
+    [Fact]
+    public async Task An_operator_who_lost_the_key_gets_one_more_and_not_one_at_each_start()
+    {
+        await Of("node1").EnsureFirstAsync(KeyPath, Token);
+        File.Delete(KeyPath);
+
+        await Of("node1").AddAsync(KeyPath, Token);
+        await Of("node1").AddAsync(KeyPath, Token);
+
+        await AssertOneFileAsync(keys: 2);
+    }
+
+    private AdminKeyFile Of(string node) => new(_keys, _keys, node, TimeProvider.System);
+
+    private async Task AssertOneFileAsync(int keys)
+    {
+        Assert.Equal([KeyPath], Directory.GetFiles(_directory.Path));
+        var (stored, secret) = (await _keys.RefreshAsync(Token), (await File.ReadAllTextAsync(KeyPath, Token)).Trim());
+        Assert.Equal(keys, stored.Count);
+        Assert.Contains(stored, key => key.Role == Role.Admin && ApiKeySecret.Matches(key, secret));
+    }
+}

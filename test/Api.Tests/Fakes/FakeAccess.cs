@@ -1,0 +1,31 @@
+using System.Collections.Concurrent;
+using GrainDb.Interfaces.Access;
+
+namespace GrainDb.Api.Tests.Fakes;
+
+/// <summary>API keys in memory, and no audit log. A node learns of a key only by a refresh, as if another node had created it.</summary>
+internal sealed class FakeAccess : IApiKeyStore, IAuditLog
+{
+    private readonly ConcurrentDictionary<string, ApiKey> _stored = new(StringComparer.Ordinal);
+    private volatile ApiKey[] _known = [];
+
+    /// <summary>Fails every refresh.</summary>
+    public Failure? Outage { get; set; }
+
+    public ApiKey? Find(string id) => Array.Find(_known, key => key.Id == id);
+
+    public Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) =>
+        Outage is null ? Task.FromResult<IReadOnlyList<ApiKey>>(_known = [.. _stored.Values]) : throw new GrainDbException(Outage);
+
+    public Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken) =>
+        Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));
+
+    public Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken) => Task.FromResult(_stored.TryRemove(id, out var key) ? key : null);
+
+    public Task<AuditEntry> BeginAsync(string action, string target, ApiKey? by, string? address) =>
+        Task.FromResult(new AuditEntry("", default, "node1", by?.Id, by?.Name, address, action, target, Status: null, Detail: null));
+
+    public Task EndAsync(AuditEntry entry, int status, string? detail) => Task.CompletedTask;
+
+    public Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<AuditEntry>>([]);
+}
