@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using GrainDb.Cli.Cluster;
+using GrainDb.Cli.Access;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
 using GrainDb.Cli.Printing;
@@ -64,6 +65,7 @@ public static class Verbs
         new RingVerb(),
         new PlanVerb(),
         new DrainVerb(),
+        new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list") { new CreateKeyVerb(), new ListKeysVerb(), new RevokeKeyVerb(), new AuditVerb() },
     ];
 
     private static void Bind(Command command, CommonOptions common, Shell shell)

@@ -48,6 +48,7 @@ internal abstract class Verb(string name, string description) : Command(name, de
         VerbException ended => (ended.Code, ended.Message),
         GrainDbException { Outcome: not Outcome.NotApplied } failed => (ExitCode.OutcomeUnknown, $"{failed.Detail} ({failed.Code}) The request may have taken effect."),
         GrainDbException { Code: "no_answer" } failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code}) Name a running node with --endpoint or {CommonOptions.EndpointVariable}."),
+        GrainDbException { Code: "unauthenticated" } failed => (ExitCode.Failed, $"The API key in {CommonOptions.KeyVariable} is missing, wrong, expired or revoked. ({failed.Code})"),
         GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code})"),
         // The client checks addresses and headers before it sends anything.
         ArgumentException wrong => (ExitCode.WrongInput, wrong.Message.Replace($" (Parameter '{wrong.ParamName}')", "", StringComparison.Ordinal)),
