@@ -4,7 +4,6 @@ using GrainDb.Api.Tests.Fakes;
 using GrainDb.Api.Tests.Serving;
 using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Health;
-using GrainDb.Support;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;

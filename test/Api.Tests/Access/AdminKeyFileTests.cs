@@ -2,7 +2,6 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Access;
-using GrainDb.Support;
 
 namespace GrainDb.Api.Tests.Access;
 

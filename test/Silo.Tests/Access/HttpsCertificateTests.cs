@@ -1,6 +1,5 @@
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Exit;
-using GrainDb.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

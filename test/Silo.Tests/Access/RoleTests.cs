@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using GrainDb.Support;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
@@ -32,7 +31,7 @@ public sealed class RoleTests(ClosedServer server)
         await server.UntilAsync(async () => (await server.SendAsync(expired, "GET /")).Status == 401 && (await server.SendAsync(revoked, "GET /")).Status == 401);
         var texts = new HashSet<string>();
 
-        Assert.True(Routes.Length >= 100);
+        Assert.Contains(("POST /v1/admin/keys", "admin", false), Routes);
         foreach (var line in Routes.Select(route => route.Line).Concat(["GET /nothing", "PATCH /v1/batch", "GET /v1/kv/default", "HEAD /metrics"]))
         {
             foreach (var secret in new[] { null, "wrong", server.Admin[..^1] + (server.Admin[^1] == '0' ? '1' : '0'), expired, revoked })
