@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Access;
+using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
 using GrainDb.Cli.Printing;

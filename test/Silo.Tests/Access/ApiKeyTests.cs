@@ -55,6 +55,7 @@ public sealed class ApiKeyTests(ClosedServer server)
     {
         var secret = await server.CreateAsync("reader");
         using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/watch/sorted") { Headers = { Authorization = new("Bearer", secret) } };
+        request.Headers.Add("GrainDb-Timeout", "60s");
         using var feed = (await server.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token)).EnsureSuccessStatusCode();
 
         await server.SendAsync(server.Admin, $"DELETE /v1/admin/keys/{ClosedServer.IdOf(secret)}");

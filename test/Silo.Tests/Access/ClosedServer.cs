@@ -101,7 +101,7 @@ public sealed class ClosedServer : IAsyncLifetime
         await socket.ConnectAsync(Client.BaseAddress!.Host, Client.BaseAddress.Port, Token);
         await using var tls = new SslStream(socket.GetStream());
         await tls.AuthenticateAsClientAsync(Tls, Token);
-        await tls.WriteAsync(Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: db.example\r\nConnection: close\r\n{header}\r\n\r\n"), Token);
+        await tls.WriteAsync(Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: db.example\r\nConnection: close\r\nGrainDb-Timeout: 60s\r\n{header}\r\n\r\n"), Token);
         using var reader = new StreamReader(tls);
         return await reader.ReadToEndAsync(Token);
     }
