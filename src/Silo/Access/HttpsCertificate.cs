@@ -42,7 +42,8 @@ internal sealed partial class HttpsCertificate
         catch (Exception exception) when (IsOfFiles(exception))
         {
             throw new StartRefusedException(
-                $"{Settings.TlsCertificate.Option} {certificatePath}: must be a PEM certificate whose unencrypted private key is in {_keyPath}: {exception.Message.ReplaceLineEndings(" ")}", exception);
+                $"{Settings.TlsCertificate.Option} {certificatePath}: must be a PEM certificate whose unencrypted private key is in {_keyPath}: {exception.Message.ReplaceLineEndings(" ")}",
+                exception);
         }
     }
 
