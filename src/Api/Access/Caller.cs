@@ -83,6 +83,12 @@ internal sealed class Caller(ApiKey key, TimeProvider time, CancellationToken en
             Require(write.Keyspace, write.Write.Key.Span, write: true);
     }
 
+    /// <summary>
+    /// Removes the keys outside the scopes from a conflict. A scan of a hash-partitioned keyspace conflicts with every key that it passed, whatever its prefix.
+    /// </summary>
+    public Failure HideForeignKeys(Failure failure) =>
+        failure.Keys.Count == 0 ? failure : failure with { Keys = [.. failure.Keys.Where(named => Covers(named.Keyspace, named.Key.Span))] };
+
     public bool Owns(TransactionId transaction) => TransactionOwner.Owns(key.Id, transaction);
 
     public void RequireOwn(TransactionId transaction)

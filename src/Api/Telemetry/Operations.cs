@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
@@ -47,7 +48,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
             if (context.Response.HasStarted)
                 context.Abort();
             else
-                await ProblemMapper.WriteAsync(context, failure);
+                await ProblemMapper.WriteAsync(context, Caller.Of(context)?.HideForeignKeys(failure) ?? failure);
         }
 
         instruments.Record(name, failure, started);

@@ -104,6 +104,25 @@ public sealed class ScopeTests(ClosedServer server)
     }
 
     [Fact]
+    public async Task A_conflict_names_no_key_outside_the_scopes()
+    {
+        Assert.Equal(["a/changed", "b/changed"], await ConflictAsync(server.Admin));
+        Assert.Equal(["a/changed"], await ConflictAsync(await server.CreateAsync("writer", Scopes)));
+
+        async Task<IEnumerable<string>> ConflictAsync(string secret)
+        {
+            var transaction = $"/v1/txn/{(await server.SendAsync(secret, "POST /v1/txn", "{'isolation':'serializable'}")).Json["id"]}";
+            await server.SendAsync(secret, $"GET {transaction}/kv/hashed?prefix=a/");
+            await server.SendAsync(secret, $"PUT {transaction}/kv/hashed/a/sum", "1");
+            await server.SendAsync(server.Admin, "PUT /v1/kv/hashed/a/changed", "1");
+            await server.SendAsync(server.Admin, "PUT /v1/kv/hashed/b/changed", "1");
+            var reply = await server.SendAsync(secret, $"POST {transaction}/commit");
+            Assert.True(reply.Status == 409, reply.Text);
+            return reply.Json["keys"]!.AsArray().Select(key => (string)key!["key"]!).Order(StringComparer.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task An_idempotency_key_is_shared_only_by_keys_with_the_same_scopes()
     {
         var (first, successor) = (await server.CreateAsync("writer", Scopes), await server.CreateAsync("writer", Scopes));
