@@ -11,7 +11,7 @@ namespace GrainDb.Silo.Access;
 /// Creates an admin key, and writes its secret to a file that only the server's user can read. The steps are: (1) write the secret to <c>FILE.new</c>,
 /// (2) store the key, (3) rename the file. So the file never holds a key that was not stored, and the next start completes what a crash left after (2).
 /// </summary>
-internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string node, TimeProvider time)
+internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string node, Action<string> syncDirectory, TimeProvider time)
 {
     public const string DefaultName = "admin.key";
 
@@ -61,6 +61,7 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
     {
         var (key, secret) = ApiKeySecret.Create(name, Role.Admin, time);
         Write(pending, secret);
+        syncDirectory(Path.GetDirectoryName(pending)!); // or a power cut could keep the key and lose its only secret
         return await RetryAsync(() => keys.TryAddAsync(key, unless, cancellationToken), cancellationToken) ? key : null;
     }
 

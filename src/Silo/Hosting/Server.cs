@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -252,7 +253,8 @@ public sealed class Server : IAsyncDisposable
     {
         var (node, host) = _hosts[0];
         await host.Services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
-        var file = new AdminKeyFile(host.Services.GetRequiredService<IApiKeyStore>(), host.Services.GetRequiredService<IAuditLog>(), node, _time);
+        var file = new AdminKeyFile(
+            host.Services.GetRequiredService<IApiKeyStore>(), host.Services.GetRequiredService<IAuditLog>(), node, new NativeFileSystem().SyncDirectory, _time);
         var directory = _options is EmbeddedOptions ? _options.DataDirectory : Path.Combine(_options.DataDirectory, node); // nodes can share a data directory
         if (_options.NewAdminKey is { } path)
             await _errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");

@@ -2,6 +2,7 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Access;
+using GrainDb.Silo.Exit;
 
 namespace GrainDb.Api.Tests.Access;
 
@@ -51,7 +52,18 @@ public sealed class AdminKeyFileTests : IDisposable
         await AssertOneFileAsync(keys: 2);
     }
 
-    private AdminKeyFile Of(string node) => new(_keys, _keys, node, TimeProvider.System);
+    [Fact]
+    public async Task No_key_is_stored_before_the_name_of_its_file_is_durable()
+    {
+        var file = new AdminKeyFile(_keys, _keys, "node1", directory => throw new IOException($"no sync of {Directory.GetFiles(directory).Single()}"), TimeProvider.System);
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => file.EnsureFirstAsync(KeyPath, Token));
+
+        Assert.EndsWith($"no sync of {KeyPath}.new", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(await _keys.RefreshAsync(Token));
+    }
+
+    private AdminKeyFile Of(string node) => new(_keys, _keys, node, syncDirectory: _ => { }, TimeProvider.System);
 
     private async Task AssertOneFileAsync(int keys)
     {
