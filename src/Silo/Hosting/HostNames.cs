@@ -1,3 +1,4 @@
+using System.Net;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Primitives;
@@ -19,8 +20,12 @@ internal sealed class HostNames(RequestDelegate next, ServerOptions options)
     public Task InvokeAsync(HttpContext context)
     {
         var host = context.Request.Headers.Host.ToString(); // Kestrel has checked its form; only an HTTP/1.0 request can lack it
-        return host.Length == 0 || HostString.MatchesAny(host, _names) ? next(context) : throw Unknown(new HostString(host).Host);
+        return host.Length == 0 || HostString.MatchesAny(host, _names) || IsLocalAddress(host, context.Connection) ? next(context) : throw Unknown(new HostString(host).Host);
     }
+
+    /// <summary>A server on 0.0.0.0 has addresses that no setting names. Probes and Prometheus use them.</summary>
+    private static bool IsLocalAddress(string host, ConnectionInfo connection) =>
+        IPEndPoint.TryParse(host, out var named) && named.Address.MapToIPv6().Equals(connection.LocalIpAddress?.MapToIPv6());
 
     private static GrainDbException Unknown(string host)
     {
