@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Api.Admin;
+using GrainDb.Api.Backups;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Crdts;
@@ -18,6 +19,7 @@ using GrainDb.Api.Sagas;
 using GrainDb.Api.Telemetry;
 using GrainDb.Api.Topology;
 using GrainDb.Api.Transactions;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -95,6 +97,8 @@ public static class GrainDbApi
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<NodeState>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationKind>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationState>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobKind>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobState>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaRole>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaState>(JsonNamingPolicy.CamelCase));
         });
@@ -150,6 +154,8 @@ public static class GrainDbApi
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
         if (services.GetService<IClusterTopology>() is { } topology) // hosts that were written for earlier versions register none
             routes.MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+        if (services.GetService<IBackups>() is { } backups)
+            routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();
         app.MapOpenApi($"/openapi/{DocumentName}.json").WithCacheControl(Caching.Revalidated);
         return app;

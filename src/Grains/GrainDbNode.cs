@@ -2,6 +2,7 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
@@ -85,6 +86,7 @@ public static class GrainDbNode
         services.AddTransactions(node);
         services.AddEventual();
         services.AddSagas();
+        services.AddBackups();
         services.AddOrders(node.SagaHttp);
         services.AddSingleton<ReplicaTransport>();
         services.AddSingleton<StateLoading>();

@@ -179,6 +179,40 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         return new HistoryResult { Versions = items, GcThreshold = threshold, ServedBy = _servedBy, HasMore = hasMore };
     }
 
+    /// <summary>See <see cref="IKeyRange.ExportAsync"/>.</summary>
+    public async ValueTask<ExportPage> ExportAsync(RangeExport request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        var patience = leadership.Patience();
+        var rows = new List<MvccRow>();
+        ExportPage? page = null;
+        while (page is null)
+        {
+            Task ready;
+            lock (_replica.Gate)
+            {
+                leadership.Requests.Count();
+                if ((TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.WhyNotServed(request.Generation)) is { } refused)
+                    return ExportPage.Failed(refused);
+                var isCommitted = ready.IsCompleted;
+                if (isCommitted && FindIntent(request.Key, _descriptor.End, request.UpTo) is { } writer)
+                {
+                    if (unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
+                        return ExportPage.Failed(inTheWay);
+                }
+                else if (isCommitted)
+                {
+                    var next = _replica.Store.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
+                    page = new() { NextKey = next?.Key ?? _descriptor.End, NextVersion = next?.Timestamp ?? Timestamp.Max, GcThreshold = _replica.Store.GcThreshold };
+                }
+            }
+
+            await ready;
+        }
+
+        return await leadership.WhyNotAnswerAsync(request.UpTo) is { } unconfirmed ? ExportPage.Failed(unconfirmed) : page with { Versions = VersionBlock.Encode(rows) };
+    }
+
     /// <summary>See <see cref="IKeyRange.RefreshAsync"/>.</summary>
     public async ValueTask<Failure?> RefreshAsync(RangeRefresh request)
     {

@@ -148,6 +148,12 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     public ValueTask<HistoryResult> HistoryAsync(RangeHistory request) => _reader.HistoryAsync(request);
 
     /// <inheritdoc/>
+    public ValueTask<ExportPage> ExportAsync(RangeExport request) => _reader.ExportAsync(request);
+
+    /// <inheritdoc/>
+    public ValueTask<Failure?> ImportAsync(RangeImport request) => VersionImport.RunAsync(_leadership, _proposals, request);
+
+    /// <inheritdoc/>
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) => _reader.RefreshAsync(request);
 
     /// <inheritdoc/>

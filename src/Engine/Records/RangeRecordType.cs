@@ -27,6 +27,9 @@ public static class RangeRecordType
     /// <summary>The upper part of the range becomes a range of its own. Payload: <see cref="SplitCodec"/>.</summary>
     public const byte Split = 8;
 
+    /// <summary>Versions of a backup. Payload: a GC threshold or zero (8 bytes, little-endian), and a <see cref="VersionBlock"/>.</summary>
+    public const byte Import = 9;
+
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>
     internal const int LeaderStartHeaderBytes = 8;
 }

@@ -49,9 +49,23 @@ internal sealed class RangeState
                 Splits.Enqueue(new RangeSplit(record, head, Store.GcThreshold, Transactions.CaptureForNewRange()));
                 Bound = new RangeBound(head.Generation, head.Key);
                 return true;
+            case RangeRecordType.Import:
+                Import(new PayloadReader(record.Payload, "import record"));
+                return true;
             default:
                 throw new InvalidDataException($"record {record.Lsn} has the unknown type {record.Type}; a newer version of the program may have written it");
         }
+    }
+
+    /// <summary>A threshold ends the import. A repeated record after it is ignored, because its effect would depend on how far this replica has collected.</summary>
+    private void Import(PayloadReader payload)
+    {
+        if (!Store.GcThreshold.IsZero)
+            return;
+        var threshold = payload.Timestamp();
+        foreach (var (key, version) in VersionBlock.Decode(payload.Rest))
+            Store.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
+        Store.SetGcThreshold(threshold);
     }
 
     /// <summary>Begins a checkpoint of the present state. <see cref="EndCheckpoint"/> must always follow.</summary>

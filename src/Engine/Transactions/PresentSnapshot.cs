@@ -28,10 +28,12 @@ public static class PresentSnapshot
         return options.ReadOnly && options.AsOf.IsZero ? options with { AsOf = await SettleAsync(context, cancellationToken) } : options;
     }
 
+    /// <summary>Returns a timestamp at or above everything that was acknowledged before this call.</summary>
     /// <remarks>Without the wait, each transaction would push the clocks of all read nodes ahead by one offset, until they refuse each other. This node's clock
     /// is raised to the snapshot, as after any message, so that its later events get higher timestamps.</remarks>
-    private static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
+    public static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(context);
         var began = context.Clock.Now();
         if (CoordinatorFaults.TrustOwnClock)
             return began;

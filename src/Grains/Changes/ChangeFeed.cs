@@ -3,6 +3,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Changes;
@@ -76,7 +77,11 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
     private Failure? TryBegin(ChangeFeedQuery query, KeyspaceMap map, out FeedPosition begin)
     {
         var incarnation = IncarnationOf(map);
+        var restored = map.Keyspace.RestoredTo.IsZero ? Timestamp.Zero : map.Keyspace.CreatedAt;
+        clock.TryReceive(restored);
         begin = query.From ?? new(clock.Now(), Delivered: 0, incarnation);
+        if (begin.Timestamp < restored)
+            return Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{query.Keyspace}' was restored from a backup after this position, so read the keyspace again");
         if (begin.Incarnation != 0 && begin.Incarnation != incarnation)
             return OtherKeyspace(query.Keyspace);
         if (!clock.TryReceive(begin.Timestamp))

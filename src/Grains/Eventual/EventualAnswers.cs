@@ -28,6 +28,9 @@ internal sealed class EventualAnswers(EventualHost host)
     public async Task<StatesAnswer> GetStatesAsync(RangeId partition, StatesRequest request) =>
         await FindToCompareAsync(partition, request.Replica) is { } replica ? replica.GetStates(request) : new(EventualOutcome.UnknownReplica, 0, []);
 
+    public async Task<StatesPage> ExportAsync(RangeId partition, StatesExport request) =>
+        await host.FindAsync(partition, request.Replica) is { } replica ? replica.Export(request) : StatesPage.Refused;
+
     public async Task<RoundAnswer> StepAsync(RangeId partition, RoundRequest request) =>
         await FindToCompareAsync(partition, request.Replica) is { } replica ? await replica.StepAsync(request) : new(EventualOutcome.UnknownReplica, 0, 0, IsComplete: false);
 

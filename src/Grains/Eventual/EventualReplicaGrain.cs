@@ -43,6 +43,8 @@ internal sealed class EventualReplicaGrain(NodeOptions node, EventualAnswers ans
 
     public Task<StatesAnswer> GetStatesAsync(StatesRequest request) => answers.GetStatesAsync(_partition, request);
 
+    public Task<StatesPage> ExportAsync(StatesExport request) => answers.ExportAsync(_partition, request);
+
     public Task<RoundAnswer> StepAsync(RoundRequest request) => answers.StepAsync(_partition, request);
 
     public Task<RequestAnswer> FindRequestAsync(RequestQuery query) => answers.FindRequestAsync(_partition, query);

@@ -40,6 +40,9 @@ internal sealed class EventualTransport(NodeOptions node, EventualAnswers answer
     public Task<StatesAnswer?> GetStatesAsync(RangeId partition, ReplicaDescriptor to, StatesRequest request) =>
         CallAsync(partition, to.Node, () => answers.GetStatesAsync(partition, request), grain => grain.GetStatesAsync(request));
 
+    public Task<StatesPage?> ExportAsync(RangeId partition, ReplicaDescriptor to, StatesExport request) =>
+        CallAsync(partition, to.Node, () => answers.ExportAsync(partition, request), grain => grain.ExportAsync(request));
+
     public Task<RoundAnswer?> StepAsync(RangeId partition, ReplicaDescriptor to, RoundRequest request) =>
         CallAsync(partition, to.Node, () => answers.StepAsync(partition, request), grain => grain.StepAsync(request));
 

@@ -59,14 +59,18 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     {
         if (KeyspaceRules.Check(keyspace) is { } invalid)
             throw new GrainDbException(invalid);
-        return await EnsureAsync(keyspace, idempotency, Patience, cancellationToken);
+        return await EnsureAsync(keyspace with { RestoredTo = default }, KeyspacePlacement.Starts(keyspace), idempotency, Patience, cancellationToken);
     }
 
     /// <summary>Creates a keyspace of the database's own, or finishes one that was begun. One attempt: the caller comes again.</summary>
     public Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) =>
-        EnsureAsync(keyspace, idempotency: null, TimeSpan.Zero, cancellationToken);
+        EnsureAsync(keyspace, KeyspacePlacement.Starts(keyspace), idempotency: null, TimeSpan.Zero, cancellationToken);
 
-    private async Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
+    /// <summary>Creates a keyspace for a restore, with the ranges that it had. It stays hidden, because it has <see cref="KeyspaceDescriptor.RestoredTo"/>. One attempt.</summary>
+    public Task<KeyspaceChange> CreateHiddenAsync(KeyspaceDescriptor keyspace, byte[][] starts, CancellationToken cancellationToken) =>
+        EnsureAsync(keyspace, starts, idempotency: null, TimeSpan.Zero, cancellationToken);
+
+    private async Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, byte[][] starts, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var begun = repeated is not null;
@@ -79,9 +83,11 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 var existing = snapshot.FindKeyspace(keyspace.Name);
                 if (repeated is { } original && existing is not { State: KeyspaceState.Creating })
                     return new KeyspaceChange(KeyspaceAnswer.Decode(original, keyspace.SplitKeys), Created: true, IsRepeated: true);
+                if (IsReservedForRestore(snapshot, existing, keyspace))
+                    throw Failed(ErrorCode.Unavailable, $"keyspace '{keyspace.Name}' is being restored");
                 if (existing is null)
                 {
-                    var change = await TryBeginAsync(snapshot, keyspace, idempotency, cancellationToken);
+                    var change = await TryBeginAsync(snapshot, keyspace, starts, idempotency, cancellationToken);
                     repeated = change.Repeated;
                     begun |= change.IsDone || repeated is not null;
                     continue;
@@ -91,7 +97,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                     throw Failed(ErrorCode.Unavailable, $"keyspace '{keyspace.Name}' is being deleted");
                 if (!KeyspaceRules.SameConfiguration(existing.Keyspace, keyspace))
                     throw Failed(ErrorCode.KeyspaceExists, $"keyspace '{keyspace.Name}' exists with another configuration");
-                if (existing.State == KeyspaceState.Active)
+                if (existing.State is KeyspaceState.Active or KeyspaceState.Restoring)
                     return new KeyspaceChange(existing.Keyspace, begun, IsRepeated: false);
                 if (await TryPlaceAgainAsync(snapshot, existing, cancellationToken))
                     continue;
@@ -141,7 +147,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 if (KeyspaceRules.Check(changed) is { } invalid)
                     throw new GrainDbException(invalid);
                 changed = changed with { Generation = changed.Generation + 1 };
-                var change = await meta.TryChangeAsync(snapshot, snapshot.Catalog, [RowOf(changed, KeyspaceState.Active)], KeyspaceAnswer.Put(idempotency, changed), cancellationToken);
+                var change = await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(changed, KeyspaceState.Active)], KeyspaceAnswer.Put(idempotency, changed), cancellationToken);
                 if (change.IsDone)
                     return new KeyspaceChange(changed, Created: false, IsRepeated: false);
                 repeated = change.Repeated;
@@ -155,17 +161,16 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     }
 
     public Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
-        DeleteAsync(name, idempotency, Patience, cancellationToken);
+        DeleteAsync(name, deleted: null, idempotency, Patience, cancellationToken);
 
-    /// <summary>Goes on with a deletion that was begun. One attempt: the caller comes again.</summary>
-    public Task<KeyspaceChange> FinishDeletingAsync(string name, CancellationToken cancellationToken) =>
-        DeleteAsync(name, idempotency: null, TimeSpan.Zero, cancellationToken);
+    /// <summary>Goes on with a deletion that was begun, and leaves a later keyspace of the same name alone. One attempt: the caller comes again.</summary>
+    public Task<KeyspaceChange> FinishDeletingAsync(KeyspaceMap going, CancellationToken cancellationToken) =>
+        DeleteAsync(going.Keyspace.Name, going, idempotency: null, TimeSpan.Zero, cancellationToken);
 
-    private async Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<KeyspaceChange> DeleteAsync(string name, KeyspaceMap? deleted, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var budget = new TimeBudget(time, patience);
-        KeyspaceMap? deleted = null;
         while (true)
         {
             KeyspaceMap? asked = null;
@@ -177,12 +182,12 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                     return new KeyspaceChange(KeyspaceAnswer.Decode(original, []), Created: false, IsRepeated: true);
                 if (deleted is not null && !IsThere(snapshot, deleted))
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: false);
-                var existing = Existing(snapshot, name);
+                var existing = snapshot.FindKeyspace(name) is { IsGoing: true } going ? going : Existing(snapshot, name);
                 asked = existing;
                 if (!existing.IsGoing)
                 {
                     var change = await meta.TryChangeAsync(
-                        snapshot, snapshot.Catalog, [RowOf(existing.Keyspace, KeyspaceState.Deleting)], KeyspaceAnswer.Put(idempotency, existing.Keyspace), cancellationToken);
+                        snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Deleting)], KeyspaceAnswer.Put(idempotency, existing.Keyspace), cancellationToken);
                     repeated = change.Repeated;
                     if (change.IsDone)
                         deleted = existing;
@@ -193,7 +198,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 if (existing.State == KeyspaceState.Deleting)
                 {
                     await CloseRangesAsync(existing, cancellationToken);
-                    await meta.TryChangeAsync(snapshot, snapshot.Catalog, [RowOf(existing.Keyspace, KeyspaceState.Closed)], cancellationToken);
+                    await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Closed)], cancellationToken);
                     continue;
                 }
 
@@ -213,6 +218,11 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         }
     }
 
+    /// <summary>Whether a restore has the name, and the caller is not this restore.</summary>
+    private static bool IsReservedForRestore(MetaSnapshot snapshot, KeyspaceMap? existing, KeyspaceDescriptor wanted) => existing is null
+        ? wanted.RestoredTo.IsZero && snapshot.IsBeingRestored(wanted.Name)
+        : existing is { State: KeyspaceState.Creating or KeyspaceState.Restoring, Keyspace.RestoredTo.IsZero: false } && existing.Keyspace.RestoredTo != wanted.RestoredTo;
+
     /// <summary>Not another one of the same name that was created since: range ids are never used again.</summary>
     private static bool IsThere(MetaSnapshot snapshot, KeyspaceMap map) => snapshot.FindKeyspace(map.Keyspace.Name) is { } found && found.Ranges[0].Id == map.Ranges[0].Id;
 
@@ -231,7 +241,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     private async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
         idempotency is null ? null : await meta.FindRepeatedAsync(idempotency, cancellationToken);
 
-    private async Task<MetaChangeResult> TryBeginAsync(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    private async Task<MetaChangeResult> TryBeginAsync(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, byte[][] starts, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
     {
         if (snapshot.KeyspaceRows.Count >= KeyspaceLimits.MaxKeyspaces)
             throw Failed(ErrorCode.InvalidRequest, $"the database has {KeyspaceLimits.MaxKeyspaces} keyspaces, which is the limit");
@@ -253,7 +263,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             throw Failed(ErrorCode.Unavailable,
                 $"replicationFactor {factor} needs {required} nodes that are up, and {ring.Nodes.Count - down.Count} of {ring.Nodes.Count} are; down: "
                 + $"{string.Join(", ", down)}");
-        var (catalog, rows) = Place(snapshot, ring, keyspace, down);
+        var (catalog, rows) = Place(snapshot, ring, keyspace, starts, down);
         return await meta.TryChangeAsync(snapshot, catalog, rows, KeyspaceAnswer.Put(idempotency, keyspace), cancellationToken);
     }
 
@@ -275,18 +285,18 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             return false;
         }
 
-        var (catalog, rows) = Place(snapshot, ring, map.Keyspace, down);
+        var (catalog, rows) = Place(snapshot, ring, map.Keyspace, [.. map.Ranges.Select(range => range.Start)], down);
         await meta.TryChangeAsync(snapshot, catalog, map.Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id))).Concat(rows), cancellationToken);
         return true;
     }
 
     /// <summary>The rows of a keyspace that is being created, its ranges on live nodes first.</summary>
-    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) Place(MetaSnapshot snapshot, HashRing ring, KeyspaceDescriptor keyspace, IReadOnlySet<string> down)
+    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) Place(MetaSnapshot snapshot, HashRing ring, KeyspaceDescriptor keyspace, byte[][] starts, IReadOnlySet<string> down)
     {
-        var ranges = KeyspacePlacement.Place(ring, keyspace, snapshot.Catalog.NextRangeId, down);
+        var ranges = KeyspacePlacement.Place(ring, keyspace, starts, snapshot.Catalog.NextRangeId, down);
         var rows = ranges
             .Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range))
-            .Prepend(RowOf(keyspace, KeyspaceState.Creating));
+            .Prepend(MetaChange.Put(keyspace, KeyspaceState.Creating));
         return (snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length }, rows);
     }
 
@@ -304,10 +314,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     }
 
     private Task<bool> TryShowAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken) =>
-        meta.TryChangeAsync(snapshot, snapshot.Catalog, [RowOf(map.Keyspace, KeyspaceState.Active)], cancellationToken);
-
-    private static MetaChange RowOf(KeyspaceDescriptor keyspace, KeyspaceState state) =>
-        MetaChange.Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state));
+        meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(map.Keyspace, map.Keyspace.RestoredTo.IsZero ? KeyspaceState.Active : KeyspaceState.Restoring)], cancellationToken);
 
     private static KeyspaceMap Existing(MetaSnapshot snapshot, string name)
     {

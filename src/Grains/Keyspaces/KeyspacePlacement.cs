@@ -18,11 +18,11 @@ internal static class KeyspacePlacement
     /// <summary>The ranges of a keyspace that is to be created, with fresh replicas.</summary>
     /// <param name="ring">The region's ring.</param>
     /// <param name="keyspace">The keyspace, with its number of replicas.</param>
+    /// <param name="starts">The first routing key of each range.</param>
     /// <param name="firstId">The first range's id; the others follow.</param>
     /// <param name="down">Nodes of the ring that are down.</param>
-    public static RangeDescriptor[] Place(HashRing ring, KeyspaceDescriptor keyspace, long firstId, IReadOnlySet<string> down)
+    public static RangeDescriptor[] Place(HashRing ring, KeyspaceDescriptor keyspace, byte[][] starts, long firstId, IReadOnlySet<string> down)
     {
-        var starts = Starts(keyspace);
         var wishes = starts.Select((start, index) =>
         {
             var id = new RangeId(firstId + index);
@@ -41,7 +41,8 @@ internal static class KeyspacePlacement
         ];
     }
 
-    private static byte[][] Starts(KeyspaceDescriptor keyspace) => keyspace.Partitioning == KeyspacePartitioning.Hash
+    /// <summary>The first routing keys of the ranges that a configuration asks for.</summary>
+    public static byte[][] Starts(KeyspaceDescriptor keyspace) => keyspace.Partitioning == KeyspacePartitioning.Hash
         ? [.. Enumerable.Range(0, keyspace.Partitions).Select(index => RoutingKey.PartitionStart(index, keyspace.Partitions))]
         : [[], .. keyspace.SplitKeys];
 

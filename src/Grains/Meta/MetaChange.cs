@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Meta;
 
@@ -8,6 +9,8 @@ namespace GrainDb.Grains.Meta;
 internal readonly record struct MetaChange(string Key, byte[]? Row)
 {
     public static MetaChange Put<T>(string key, T row) => new(key, MetaRows.Encode(row));
+
+    public static MetaChange Put(KeyspaceDescriptor keyspace, KeyspaceState state) => Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state));
 
     public static MetaChange Delete(string key) => new(key, null);
 

@@ -45,6 +45,9 @@ internal enum KeyspaceState
 
     /// <summary>No transaction elsewhere depends on its ranges any more; its leaders are being ended.</summary>
     Closed,
+
+    /// <summary>Hidden; a restore fills its ranges. It is deleted if the restore fails.</summary>
+    Restoring,
 }
 
 /// <summary>A node of the topology.</summary>
@@ -68,8 +71,11 @@ internal sealed record NodeRow(string Name, Guid Incarnation, string Region, dou
     /// <summary>The <see cref="RecordFormat"/> from which on a node knows ranges that were split: none is split before all nodes do.</summary>
     public const int SplitsRanges = 3;
 
+    /// <summary>The <see cref="RecordFormat"/> from which on a node exports and imports versions: no backup or restore begins before all nodes do.</summary>
+    public const int KnowsBackups = 4;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = SplitsRanges;
+    public const int CurrentRecordFormat = KnowsBackups;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all nodes do. Zero, as of nodes of earlier versions: none.
@@ -96,6 +102,7 @@ internal static class MetaRows
     public const string OperationPrefix = "operation/";
     public const string PlanPrefix = "plan/";
     public const string SplitPrefix = "split/";
+    public const string BackupJobPrefix = "backup/";
     public const string BalancerKey = "balancer";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
@@ -107,6 +114,8 @@ internal static class MetaRows
     public static string MoveKey(RangeId range) => MovePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
     public static string SplitKey(RangeId range) => SplitPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+
+    public static string BackupJobKey(string id) => BackupJobPrefix + id;
 
     public static string OperationKey(string id) => OperationPrefix + id;
 
@@ -130,6 +139,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(RangeDescriptor))]
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]
+[JsonSerializable(typeof(BackupJobRow))]
 [JsonSerializable(typeof(OperationRow))]
 [JsonSerializable(typeof(BalancerRow))]
 [JsonSerializable(typeof(PlanRow))]

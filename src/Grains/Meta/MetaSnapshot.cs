@@ -2,7 +2,9 @@ using System.Collections.Frozen;
 using System.Text;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
@@ -24,6 +26,9 @@ internal sealed class MetaSnapshot
         var (keyspaces, ranges, nodes) = (rows.Keyspaces, rows.Ranges, rows.Nodes);
         KeyspaceRows = keyspaces;
         Nodes = nodes;
+        BackupJobs = rows.BackupJobs;
+        RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
+        Abandoned = [.. keyspaces.Where(row => row.State == KeyspaceState.Restoring && !IsBeingRestored(row.Keyspace.Name)).Select(row => row.Keyspace)];
         Operations = rows.Operations;
         Plans = rows.Plans;
         Balancer = rows.Balancer;
@@ -55,6 +60,8 @@ internal sealed class MetaSnapshot
 
         public List<SplitRow> Splits { get; } = [];
 
+        public List<BackupJobRow> BackupJobs { get; } = [];
+
         public List<OperationRow> Operations { get; } = [];
 
         public List<PlanRow> Plans { get; } = [];
@@ -74,6 +81,15 @@ internal sealed class MetaSnapshot
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
+
+    /// <summary>The backup or restore that runs, and the last that ended.</summary>
+    public IReadOnlyList<BackupJobRow> BackupJobs { get; }
+
+    /// <summary>The backup or restore that runs; null if none does.</summary>
+    public BackupJobRow? RunningJob { get; }
+
+    /// <summary>Hidden keyspaces whose restore has failed.</summary>
+    public IReadOnlyList<KeyspaceDescriptor> Abandoned { get; }
 
     /// <summary>Plans that can be carried out.</summary>
     public IReadOnlyList<PlanRow> Plans { get; }
@@ -116,6 +132,11 @@ internal sealed class MetaSnapshot
 
     /// <summary>Where the range should be; null when it is there and has left nothing behind.</summary>
     public MoveRow? FindMove(RangeId range) => _moves.GetValueOrDefault(range);
+
+    public BackupJob? FindJob(string id) => BackupJobs.FirstOrDefault(row => row.Job.Id == id)?.Job;
+
+    /// <summary>Whether a running restore creates a keyspace of this name.</summary>
+    public bool IsBeingRestored(string keyspace) => RunningJob?.Job is { Kind: BackupJobKind.Restore } job && job.Keyspaces.Contains(keyspace);
 
     public NodeRow? FindNode(string name) => Nodes.FirstOrDefault(node => node.Name == name);
 
@@ -165,6 +186,9 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.SplitPrefix:
                     known.Splits.Add(MetaRows.Decode<SplitRow>(row.Value));
+                    break;
+                case MetaRows.BackupJobPrefix:
+                    known.BackupJobs.Add(MetaRows.Decode<BackupJobRow>(row.Value));
                     break;
                 case MetaRows.OperationPrefix:
                     known.Operations.Add(MetaRows.Decode<OperationRow>(row.Value));

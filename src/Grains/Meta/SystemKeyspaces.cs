@@ -57,6 +57,9 @@ internal static class SystemKeyspaces
     public static IReadOnlyList<KeyspaceDescriptor> Later { get; } =
         [SagasKeyspace, OfService(Inventory), OfService(Payments), OfService(Shipments), OfService(Calls)];
 
+    /// <summary>Whether this is a keyspace of the system that backups save. The others describe the cluster, and a restore leaves them as they are.</summary>
+    public static bool IsBackedUp(string name) => name is Sagas or Inventory or Payments or Shipments or Calls;
+
     /// <summary>
     /// One range each: then every call of a service is a transaction in one range, in one round of replication, and calls that meet at a hot row do not conflict (ADR 0013).
     /// </summary>

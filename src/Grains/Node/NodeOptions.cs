@@ -43,6 +43,15 @@ public sealed class NodeOptions
     /// <summary>How long the nodes must stay the same before ranges are spread over them: several that join at once are one change.</summary>
     public TimeSpan BalanceAfter { get; set; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>The directory in which this node writes and reads backups; null if it does neither. Requests reach no file outside it.</summary>
+    public string? BackupDirectory { get; set; }
+
+    /// <summary>The most bytes a second that a backup or restore on this node moves.</summary>
+    public long BackupBytesPerSecond { get; set; } = DefaultBackupBytesPerSecond;
+
+    /// <summary>The default of <see cref="BackupBytesPerSecond"/>.</summary>
+    public const long DefaultBackupBytesPerSecond = 32 << 20;
+
     /// <summary>A range with more bytes of keys and values than this is split in the middle.</summary>
     public long MaxRangeBytes { get; set; } = DefaultMaxRangeBytes;
 

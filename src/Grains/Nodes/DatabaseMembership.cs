@@ -1,3 +1,4 @@
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Keyspaces;
@@ -5,6 +6,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
@@ -25,6 +27,7 @@ internal sealed class DatabaseMembership(
     MetaCache meta,
     MetaFormation formation,
     KeyspaceCatalog keyspaces,
+    BackupJobs backups,
     LiveNodes live,
     NodeHints hints,
     TimeProvider time,
@@ -91,6 +94,8 @@ internal sealed class DatabaseMembership(
         if (snapshot.FirstLive(live) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
+        if (snapshot.RunningJob is { Job.Kind: BackupJobKind.Restore })
+            return null; // it may be replacing the keyspaces of the first start, and its operator must reach the node
         var missing = node.BootstrapNodes.Where(name => snapshot.FindNode(name) is null).ToList();
         if (meta.Current is { Catalog.IsFresh: false } current && current.FindKeyspace(SystemKeyspaces.Default) is not { State: KeyspaceState.Creating })
             return HasOnlyDefaults(current) ? FindMissingKeyspace(current) : null;
@@ -166,14 +171,15 @@ internal sealed class DatabaseMembership(
 
     private async Task FinishKeyspacesAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
-        foreach (var row in snapshot.KeyspaceRows.Where(row => row.State != KeyspaceState.Active))
+        await backups.CleanUpAsync(snapshot, cancellationToken);
+        foreach (var row in snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring)))
             await FinishKeyspaceAsync(row, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);
 
         foreach (var later in SystemKeyspaces.Later)
         {
-            if (snapshot.FindKeyspace(later.Name) is null && meta.Current is { Catalog.IsFresh: false })
+            if (snapshot.FindKeyspace(later.Name) is null && !snapshot.IsBeingRestored(later.Name) && meta.Current is { Catalog.IsFresh: false })
                 await FinishKeyspaceAsync(new KeyspaceRow(later, KeyspaceState.Creating), cancellationToken);
         }
 
@@ -196,8 +202,8 @@ internal sealed class DatabaseMembership(
         {
             if (row.State == KeyspaceState.Creating)
                 await keyspaces.EnsureAsync(row.Keyspace, cancellationToken);
-            else
-                await keyspaces.FinishDeletingAsync(row.Keyspace.Name, cancellationToken);
+            else if (meta.Current!.FindKeyspace(row.Keyspace.Name) is { IsGoing: true } going)
+                await keyspaces.FinishDeletingAsync(going, cancellationToken);
             return true;
         }
         catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.KeyspaceExists)

@@ -31,7 +31,7 @@ internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock
     /// <returns>The threshold in force.</returns>
     public async Task<Timestamp> CollectAsync(RangeLeader leader)
     {
-        var inForce = await leader.Retention.RaiseThresholdAsync(clock.Now().Add(-KeyspaceOf(leader).Retention));
+        var inForce = await leader.Retention.RaiseThresholdAsync(IsHeld(leader.Descriptor.Keyspace) ? Timestamp.Zero : clock.Now().Add(-KeyspaceOf(leader).Retention));
         for (var pass = 0; pass < MaxPasses && leader.Replica.HasGarbage; pass++)
         {
             while (!leader.Replica.CollectGarbageSlice(KeysPerSlice))
@@ -47,6 +47,9 @@ internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock
         if (replica.HasGarbage)
             replica.CollectGarbageSlice(KeysPerSlice);
     }
+
+    /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>
+    private bool IsHeld(string keyspace) => meta.Current?.RunningJob?.Job.Keyspaces.Contains(keyspace) ?? false;
 
     private KeyspaceDescriptor KeyspaceOf(RangeLeader leader) =>
         meta.Current?.FindKeyspace(leader.Descriptor.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;

@@ -197,8 +197,8 @@ internal sealed class KeyValueStore(
         ? null
         : Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{map.Keyspace.Name}' is eventual: it offers single keys, and no scans, history, snapshots, transactions or change feeds");
 
-    /// <summary>Whether a page ended in a keyspace that was deleted since, and whose name this one has now.</summary>
-    private static bool IsOfEarlierKeyspace(KeyspaceDescriptor keyspace, Timestamp page) => !page.IsZero && page < keyspace.CreatedAt;
+    /// <summary>Whether a page ended in a keyspace that was deleted since, and whose name this one has now. Pages of restored history continue.</summary>
+    private static bool IsOfEarlierKeyspace(KeyspaceDescriptor keyspace, Timestamp page) => page > keyspace.RestoredTo && page < keyspace.CreatedAt;
 
     private static Failure EarlierKeyspace(KeyspaceDescriptor keyspace) =>
         Failure.NotApplied(ErrorCode.SnapshotTooOld, $"keyspace '{keyspace.Name}' was deleted and created again: what the cursor continues is gone") with { GcThreshold = keyspace.CreatedAt };

@@ -38,7 +38,7 @@ internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRa
 
     /// <summary>The keyspace of a range that may be led: also one that is being deleted, until its ranges are closed, which takes a leader.</summary>
     private static KeyspaceMap? FindLed(MetaSnapshot? snapshot, RangeDescriptor descriptor) =>
-        snapshot?.FindKeyspace(descriptor.Keyspace) is { State: KeyspaceState.Active or KeyspaceState.Deleting } map ? map : null;
+        snapshot?.FindKeyspace(descriptor.Keyspace) is { State: KeyspaceState.Active or KeyspaceState.Restoring or KeyspaceState.Deleting } map ? map : null;
 
     private async Task<CampaignResult> RunAsync(RangeDescriptor descriptor, IGrainContext? activation)
     {

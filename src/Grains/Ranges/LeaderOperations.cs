@@ -24,6 +24,10 @@ internal abstract class LeaderOperations : Grain, IKeyRange
     public ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) =>
         AskAsync(request, (leader, asked) => leader.ChangesAsync(asked, cancellationToken));
 
+    public ValueTask<ExportPage> ExportAsync(RangeExport request) => AskAsync(request, static (leader, asked) => leader.ExportAsync(asked));
+
+    public ValueTask<Failure?> ImportAsync(RangeImport request) => AskAsync(request, static (leader, asked) => leader.ImportAsync(asked));
+
     public ValueTask<PrepareResult> PrepareAsync(RangePrepare request) => AskAsync(request, static (leader, asked) => leader.PrepareAsync(asked));
 
     public ValueTask<RangeCommitResult> CommitAsync(RangeCommit request) => AskAsync(request, static (leader, asked) => leader.CommitAsync(asked));

@@ -140,4 +140,13 @@ public enum ErrorCode
 
     /// <summary>No such operation, or it ended long ago.</summary>
     OperationNotFound,
+
+    /// <summary>No such backup on this node, or no such job.</summary>
+    BackupNotFound,
+
+    /// <summary>The state of the cluster or of the backup directory does not allow this backup or restore.</summary>
+    BackupConflict,
+
+    /// <summary>The backup is cut short or damaged, or lacks a backup that it continues.</summary>
+    BackupDamaged,
 }

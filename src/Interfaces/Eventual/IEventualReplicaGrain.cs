@@ -39,6 +39,10 @@ public interface IEventualReplicaGrain : IGrainWithStringKey
     [Alias("states"), ResponseTimeout("00:00:05")]
     Task<StatesAnswer> GetStatesAsync(StatesRequest request);
 
+    /// <summary>Returns a page of all states, for a backup.</summary>
+    [Alias("export"), ResponseTimeout("00:00:05")]
+    Task<StatesPage> ExportAsync(StatesExport request) => throw new NotSupportedException();
+
     /// <summary>Carries out a step of a garbage collection round. The replica stores it durably before it answers.</summary>
     [Alias("step"), ResponseTimeout("00:00:10")]
     Task<RoundAnswer> StepAsync(RoundRequest request);

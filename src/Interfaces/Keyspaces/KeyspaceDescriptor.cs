@@ -76,7 +76,7 @@ public sealed record KeyspaceDescriptor
     public IsolationLevel DefaultIsolation { get; init; }
 
     /// <summary>
-    /// When its creation began. All its versions lie above this, so a cursor from below belongs to an earlier keyspace of the same name.
+    /// When its creation began. All its commits lie above this, so a cursor from below belongs to an earlier keyspace of the same name.
     /// Zero if a node of an earlier version created or changed it.
     /// </summary>
     [Id(11)]
@@ -88,6 +88,10 @@ public sealed record KeyspaceDescriptor
     /// </summary>
     [Id(12)]
     public bool HasDefaultReplicationFactor { get; init; }
+
+    /// <summary>The moment of a backup to which it was restored; zero if it was created empty. Its restored versions lie below <see cref="CreatedAt"/>.</summary>
+    [Id(13)]
+    public Timestamp RestoredTo { get; init; }
 
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);

@@ -35,6 +35,15 @@ public interface IKeyRange
     [Alias("changes")]
     ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken);
 
+    /// <summary>Reads a page of versions for a backup. It waits for undecided transactions, as a scan at the same snapshot does.</summary>
+    [Alias("export")]
+    ValueTask<ExportPage> ExportAsync(RangeExport request) => throw new NotSupportedException();
+
+    /// <summary>Adds versions of a backup to a range that clients cannot reach yet; returns when they are durable. Idempotent.</summary>
+    /// <returns>Null on success.</returns>
+    [Alias("import")]
+    ValueTask<Failure?> ImportAsync(RangeImport request) => throw new NotSupportedException();
+
     /// <summary>Prepares a part of a transaction. Idempotent by transaction.</summary>
     [Alias("prepare")]
     ValueTask<PrepareResult> PrepareAsync(RangePrepare request);

@@ -33,6 +33,11 @@ public abstract record ServerOptions(SettingValues Values)
 
     public long CheckpointBytesPerSecond => Megabytes(Settings.CheckpointMegabytesPerSecond);
 
+    /// <summary>Where backups are written and read; null for nowhere.</summary>
+    public string? BackupDirectory => Values.Get(Settings.Backups);
+
+    public long BackupBytesPerSecond => Megabytes(Settings.BackupMegabytesPerSecond);
+
     /// <summary>A range with more bytes than this is split.</summary>
     public long MaxRangeBytes => Megabytes(Settings.MaxRangeMegabytes);
 

@@ -149,6 +149,19 @@ public static class Settings
         Default = $"{StorageOptions.DefaultCheckpointBytesPerSecond >> 20}",
     };
 
+    public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text => text.Value.Length == 0 ? null : FullPath(text.Value))
+    {
+        Option = "--backups",
+        Placeholder = "DIR",
+        Default = "",
+        Help = "directory of backups; without it the server neither backs up nor restores",
+    };
+
+    public static readonly Setting<int> BackupMegabytesPerSecond = new("BackupMegabytesPerSecond", SettingScope.Both, Integer(1, 1 << 14))
+    {
+        Default = $"{NodeOptions.DefaultBackupBytesPerSecond >> 20}",
+    };
+
     public static readonly Setting<int> MaxRangeMegabytes = new("MaxRangeMegabytes", SettingScope.Both, Integer(1, 1 << 14))
     {
         Default = $"{NodeOptions.DefaultMaxRangeBytes >> 20}",
@@ -206,7 +219,7 @@ public static class Settings
     [
         Nodes, Data, Node, Membership, Bootstrap, InsecureNetwork, Http, AllowedHosts, Advertise, SiloPort, GatewayPort, Region, Weight, ClusterId,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
-        SagaRetentionHours, DeadNodeMinutes, LogLevel, LogFormat, OtlpEndpoint,
+        SagaRetentionHours, DeadNodeMinutes, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
     ];
 
     private static string Joined(IEnumerable<string> names) => string.Join(',', names);

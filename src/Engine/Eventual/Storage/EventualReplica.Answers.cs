@@ -189,6 +189,28 @@ public sealed partial class EventualReplica
         }
     }
 
+    /// <summary>A page of all states, for a backup.</summary>
+    public StatesPage Export(StatesExport request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        lock (_gate)
+        {
+            if (Check(_standing, request.Replica, request.Configuration) != EventualOutcome.Done || !_standing.IsJoined)
+                return StatesPage.Refused;
+            var items = new List<KeyState>();
+            var bytes = 0;
+            foreach (var (key, stored) in _store.After(request.After))
+            {
+                if (bytes >= VersionBlock.TargetBytes)
+                    return new([.. items], IsLast: false, !_standing.NeedsRepair);
+                items.Add(new(key, stored.Encoded));
+                bytes += key.Length + stored.Encoded.Length;
+            }
+
+            return new([.. items], IsLast: true, !_standing.NeedsRepair);
+        }
+    }
+
     /// <summary>Carries out a step of a round that forgets tombstones. Durable before the answer.</summary>
     public Task<RoundAnswer> StepAsync(RoundRequest request)
     {

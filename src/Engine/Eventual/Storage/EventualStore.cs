@@ -13,6 +13,10 @@ internal sealed class EventualStore
     private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<ReadOnlyMemory<byte>, StoredKey>?[MerkleTree.Leaves];
     private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey> _mortal = new(KeyComparer.Instance);
 
+    /// <summary>The order of all keys: by leaf, then by their bytes.</summary>
+    public static Comparer<ReadOnlyMemory<byte>> Order { get; } = Comparer<ReadOnlyMemory<byte>>.Create(
+        (left, right) => LeafOf(left) - LeafOf(right) is not 0 and var byLeaf ? byLeaf : left.Span.SequenceCompareTo(right.Span));
+
     /// <summary>Kept with every change.</summary>
     public MerkleTree Tree { get; } = new();
 
@@ -61,6 +65,13 @@ internal sealed class EventualStore
     /// <summary>The keys of a leaf after <paramref name="after"/>, in order.</summary>
     public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> Leaf(int index, ReadOnlyMemory<byte>? after) =>
         _leaves[index] is not { } leaf ? [] : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0) : leaf;
+
+    /// <summary>The keys after a key, in <see cref="Order"/>; all keys if it is empty.</summary>
+    public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> After(ReadOnlyMemory<byte> key)
+    {
+        var first = key.IsEmpty ? 0 : LeafOf(key);
+        return Leaf(first, key).Concat(_leaves.Skip(first + 1).Where(leaf => leaf is not null).SelectMany(leaf => leaf!));
+    }
 
     /// <summary>Whether a leaf of the tree matches its states.</summary>
     public bool IsLeafRight(int index)

@@ -1,0 +1,63 @@
+using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.HttpResults;
+
+namespace GrainDb.Api.Backups;
+
+/// <summary>Backups, restores, and their jobs.</summary>
+internal sealed class BackupsApi(IBackups backups, ApiOptions options)
+{
+    public async Task<Accepted<BackupJob>> BackUpAsync(HttpContext context)
+    {
+        QueryParameters.Read(context);
+        var body = await JsonBody.ReadAsync(context, BackupJson.Default.BackupBody, options.MaxRequestBytes);
+        using var deadline = Deadline.Start(context);
+        return Accepted(await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), deadline.Token));
+    }
+
+    public async Task<Accepted<BackupJob>> RestoreAsync(HttpContext context)
+    {
+        QueryParameters.Read(context);
+        var body = await JsonBody.ReadAsync(context, BackupJson.Default.RestoreBody, options.MaxRequestBytes);
+        var from = body.From ?? throw BadInput.Request("from is missing; it is the name of a backup.");
+        var at = Timestamp.Zero;
+        if (body.At is { } text && (!AsOf.TryParse(text, out at) || at.IsZero))
+            throw BadInput.Request($"at is '{QueryParameters.Shorten(text)}'; it must be a timestamp of 16 hex digits above 0, or an RFC 3339 time with its offset.");
+        using var deadline = Deadline.Start(context);
+        return Accepted(await backups.BeginRestoreAsync(new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)), deadline.Token));
+    }
+
+    public async Task<Ok<BackupList>> ListAsync(HttpContext context)
+    {
+        QueryParameters.Read(context);
+        using var deadline = Deadline.Start(context);
+        return TypedResults.Ok(await backups.ListAsync(deadline.Token));
+    }
+
+    public async Task<Ok<BackupJob>> GetJobAsync(string id, HttpContext context)
+    {
+        QueryParameters.Read(context);
+        using var deadline = Deadline.Start(context);
+        return TypedResults.Ok(await backups.GetJobAsync(id, deadline.Token) ?? throw NotFound(id));
+    }
+
+    public async Task<Ok<BackupJob>> CancelAsync(string id, HttpContext context)
+    {
+        QueryParameters.Read(context);
+        using var deadline = Deadline.Start(context);
+        return TypedResults.Ok(await backups.CancelAsync(id, deadline.Token) ?? throw NotFound(id));
+    }
+
+    private static string? CheckKeyspace(string member, string? name) => name is null || KeyspaceName.IsValid(name)
+        ? name
+        : throw BadInput.Request($"{member} is '{QueryParameters.Shorten(name)}'; it must be 1 to {KeyspaceLimits.MaxNameLength} of a-z 0-9 - _ . beginning with a letter.");
+
+    private static Accepted<BackupJob> Accepted(BackupJob job) => TypedResults.Accepted($"/v1/admin/backups/jobs/{job.Id}", job);
+
+    private static GrainDbException NotFound(string id) => BadInput.Of(ErrorCode.BackupNotFound, $"There is no job '{QueryParameters.Shorten(id)}', or it ended long ago.");
+}

@@ -1,0 +1,82 @@
+using GrainDb.Engine.Wal;
+
+namespace GrainDb.Engine.Backups;
+
+/// <summary>
+/// The backups in one directory. Callers give names, never paths, and a name reaches only the file <c>NAME.backup</c> here. A file gets this name when it is
+/// whole and durable. Blocks.
+/// </summary>
+/// <param name="files">The file system.</param>
+/// <param name="path">The directory. The first backup creates it.</param>
+public sealed class BackupDirectory(IWalFileSystem files, string path)
+{
+    /// <summary>The longest name.</summary>
+    public const int MaxNameLength = 100;
+
+    /// <summary>The end of the name of every backup's file.</summary>
+    public const string Extension = ".backup";
+
+    /// <summary>Whether a backup may have this name.</summary>
+    public static bool IsName(string name) =>
+        name is { Length: > 0 and <= MaxNameLength } && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+
+    /// <summary>The names of the files that are named like backups.</summary>
+    public IEnumerable<string> Names() => files.DirectoryExists(path)
+        ? files.ListFiles(path).Where(file => file.EndsWith(Extension, StringComparison.Ordinal)).Select(file => file[..^Extension.Length]).Where(IsName)
+        : [];
+
+    /// <summary>Whether the name is taken.</summary>
+    public bool Contains(string name) => files.FileExists(PathOf(name));
+
+    /// <summary>Reads the manifest of a backup.</summary>
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    public BackupFile Open(string name) => new(files, PathOf(name));
+
+    /// <summary>Returns a backup and all that it continues, the newest first.</summary>
+    /// <exception cref="InvalidDataException">One of them is missing, or its manifest is damaged.</exception>
+    public IReadOnlyList<BackupFile> ChainOf(BackupFile newest)
+    {
+        List<BackupFile> chain = [newest];
+        while (chain[^1] is { Manifest.Since: { } link } later)
+        {
+            if (!IsName(link.Name))
+                throw later.Damaged("the backup that it continues has an invalid name");
+            if (!Contains(link.Name))
+                throw new InvalidDataException($"{later.FileName} continues {link.Name}{Extension}, which is missing in its directory");
+            var earlier = Open(link.Name);
+            if (earlier.Manifest.Id != link.Id || earlier.Manifest.Timestamp >= later.Manifest.Timestamp)
+                throw new InvalidDataException($"{later.FileName} continues {earlier.FileName}, but another backup has that name now");
+            chain.Add(earlier);
+        }
+
+        return chain;
+    }
+
+    /// <summary>Begins a backup under a temporary name.</summary>
+    public BackupWriter Begin(Guid id)
+    {
+        DurableDirectory.Create(files, path);
+        return new(files.Create(TemporaryPathOf(id)));
+    }
+
+    /// <summary>Gives a finished backup its name, durably.</summary>
+    /// <exception cref="IOException">The name is taken.</exception>
+    public void Publish(Guid id, string name)
+    {
+        if (Contains(name))
+            throw new IOException($"{name}{Extension} was created meanwhile");
+        files.Rename(TemporaryPathOf(id), PathOf(name));
+        files.SyncDirectory(path);
+    }
+
+    /// <summary>Deletes the file of a backup that was not published, if there is one.</summary>
+    public void Discard(Guid id)
+    {
+        if (files.FileExists(TemporaryPathOf(id)))
+            files.Delete(TemporaryPathOf(id));
+    }
+
+    private string TemporaryPathOf(Guid id) => Path.Combine(path, $"{id:N}.partial");
+
+    private string PathOf(string name) => IsName(name) ? Path.Combine(path, name + Extension) : throw new ArgumentException("This is no name of a backup.", nameof(name));
+}

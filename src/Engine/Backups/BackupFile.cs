@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text.Json;
+using GrainDb.Engine.Wal;
+
+namespace GrainDb.Engine.Backups;
+
+/// <summary>Reads one backup. It keeps no file open. Damage is an <see cref="InvalidDataException"/> that names the file, and nothing of its content. Blocks.</summary>
+public sealed class BackupFile
+{
+    private readonly IWalFileSystem _files;
+    private readonly string _path;
+
+    /// <summary>Reads and checks the manifest.</summary>
+    public BackupFile(IWalFileSystem files, string path)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        (_files, _path) = (files, path);
+        using var file = files.OpenRead(path);
+        Manifest = ReadManifest(file);
+    }
+
+    /// <summary>The file's name, without its directory.</summary>
+    public string FileName => Path.GetFileName(_path);
+
+    /// <summary>What it holds.</summary>
+    public BackupManifest Manifest { get; }
+
+    /// <summary>Reads the blocks of all parts. Reading them to the end verifies the file.</summary>
+    public IEnumerable<byte[]> ReadBlocks() => Manifest.Parts.SelectMany(ReadBlocks);
+
+    /// <summary>Reads the blocks of a part. Each is checked before it is returned, and all together after the last one.</summary>
+    public IEnumerable<byte[]> ReadBlocks(BackupPart part)
+    {
+        using var file = _files.OpenRead(_path);
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var end = part.Blocks.Offset + part.Blocks.Length;
+        for (var at = part.Blocks.Offset; at < end;)
+        {
+            var header = Read(file, at, BackupFormat.BlockHeaderBytes);
+            var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
+            if (length == 0 || length > Math.Min(end - at - header.Length, BackupFormat.MaxBlockBytes))
+                throw Damaged($"the block at byte {at} has a wrong length");
+            var block = Read(file, at + header.Length, (int)length);
+            if (Crc32C.Compute(block) != BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(sizeof(uint))))
+                throw Damaged($"the block at byte {at} has a wrong checksum");
+            hash.AppendData(header);
+            hash.AppendData(block);
+            at += header.Length + length;
+            yield return block;
+        }
+
+        if (Convert.ToHexStringLower(hash.GetHashAndReset()) != part.Blocks.Sha256)
+            throw Damaged($"the blocks from byte {part.Blocks.Offset} on are not those of its manifest");
+    }
+
+    internal InvalidDataException Damaged(string why) => new($"{FileName} is damaged: {why}");
+
+    private BackupManifest ReadManifest(IWalFile file)
+    {
+        var trailerAt = file.Length - BackupFormat.TrailerBytes;
+        var trailer = trailerAt < BackupFormat.Header.Length ? [] : Read(file, trailerAt, BackupFormat.TrailerBytes);
+        if (!trailer.AsSpan().EndsWith(BackupFormat.End))
+            throw new InvalidDataException($"{FileName} is cut short, damaged at its end, or no backup: it lacks the end mark");
+        if (!Read(file, 0, BackupFormat.Header.Length).AsSpan().SequenceEqual(BackupFormat.Header))
+            throw new InvalidDataException($"{FileName} is damaged at its beginning, or a newer version of the program wrote it");
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(trailer);
+        if (length > Math.Min(trailerAt, BackupFormat.MaxBlockBytes))
+            throw Damaged("its manifest has a wrong length");
+        var json = Read(file, trailerAt - length, (int)length);
+        if (!SHA256.HashData(json).AsSpan().SequenceEqual(trailer.AsSpan(sizeof(uint), SHA256.HashSizeInBytes)))
+            throw Damaged("its manifest has a wrong checksum");
+        if (Parse(json) is not { } manifest || manifest.Timestamp.Milliseconds > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+            throw Damaged("its manifest cannot be read");
+        long end = BackupFormat.Header.Length;
+        foreach (var part in manifest.Parts)
+        {
+            if (part is null || part.Blocks.Offset != end || part.Blocks.Length < 0 || part.HistoryFrom > manifest.Timestamp || !AreBounds(part.Starts))
+                throw Damaged("its manifest contradicts itself");
+            end += part.Blocks.Length;
+        }
+
+        return end == trailerAt - length ? manifest : throw Damaged($"its blocks end at byte {trailerAt - length}, and its manifest says {end}");
+    }
+
+    private static bool AreBounds(IReadOnlyList<byte[]> starts) =>
+        starts is [[], ..] && starts.Zip(starts.Skip(1)).All(pair => pair.First.AsSpan().SequenceCompareTo(pair.Second) < 0);
+
+    private static BackupManifest? Parse(byte[] json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, ManifestJson.Default.BackupManifest);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private byte[] Read(IWalFile file, long offset, int length)
+    {
+        var bytes = new byte[length];
+        return file.Read(offset, bytes) == length ? bytes : throw new InvalidDataException($"{FileName} is cut short before byte {offset + length}");
+    }
+}

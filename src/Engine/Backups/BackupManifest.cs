@@ -1,0 +1,48 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+
+namespace GrainDb.Engine.Backups;
+
+/// <summary>What a backup holds (docs/formats/backup.md).</summary>
+/// <param name="Id">Tells it from other backups that had its name.</param>
+/// <param name="Database">The database that was saved.</param>
+/// <param name="Timestamp">The snapshot of all strong keyspaces.</param>
+/// <param name="NextRangeId">Above the ids of all ranges of that database.</param>
+/// <param name="Since">The backup that it continues; null for a full one.</param>
+/// <param name="Parts">One for each keyspace, in the order of the file.</param>
+public sealed record BackupManifest(Guid Id, Guid Database, Timestamp Timestamp, long NextRangeId, BackupLink? Since, IReadOnlyList<BackupPart> Parts);
+
+/// <summary>Names an earlier backup in the same directory.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Id">Its id.</param>
+public sealed record BackupLink(string Name, Guid Id);
+
+/// <summary>One keyspace in a backup.</summary>
+/// <param name="Keyspace">Its configuration.</param>
+/// <param name="Incarnation">The id of its first range, which tells it from other keyspaces that had its name.</param>
+/// <param name="Starts">The first routing key of each range.</param>
+/// <param name="IsIncremental">Whether it has only the versions above the timestamp of the previous backup.</param>
+/// <param name="HistoryFrom">The earliest moment that it can restore, together with the parts that it continues.</param>
+/// <param name="Blocks">Where its versions are.</param>
+public sealed record BackupPart(KeyspaceDescriptor Keyspace, long Incarnation, IReadOnlyList<byte[]> Starts, bool IsIncremental, Timestamp HistoryFrom, BackupExtent Blocks);
+
+/// <summary>Consecutive blocks of a file.</summary>
+/// <param name="Offset">Position of the first one.</param>
+/// <param name="Length">Bytes of all.</param>
+/// <param name="Sha256">Hash of these bytes, in lower-case hex digits.</param>
+public sealed record BackupExtent(long Offset, long Length, string Sha256);
+
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
+    IgnoreReadOnlyProperties = true, RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true, Converters = [typeof(TimestampText)])]
+[JsonSerializable(typeof(BackupManifest))]
+internal sealed partial class ManifestJson : JsonSerializerContext;
+
+internal sealed class TimestampText : JsonConverter<Timestamp>
+{
+    public override Timestamp Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        Timestamp.TryParse(reader.GetString(), out var timestamp) ? timestamp : throw new JsonException("a timestamp must have 16 hex digits");
+
+    public override void Write(Utf8JsonWriter writer, Timestamp value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
+}

@@ -1,0 +1,58 @@
+using GrainDb.Engine.Mvcc;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Records;
+
+/// <summary>
+/// Versions with their timestamps, as backups and <see cref="RangeRecordType.Import"/> records hold them. Each is:
+/// <code>
+/// u8 flags     1 tombstone, 2 expires
+/// LEB128, n    key
+/// u64          timestamp, little-endian
+/// u64          expires at; only with flag 2
+/// LEB128, n    stored value
+/// </code>
+/// </summary>
+public static class VersionBlock
+{
+    /// <summary>A block ends with the version that reaches this size.</summary>
+    public const int TargetBytes = 256 << 10;
+
+    private const byte Tombstone = 1;
+    private const byte Expires = 2;
+
+    /// <summary>Encodes versions.</summary>
+    public static byte[] Encode(IEnumerable<MvccRow> rows)
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        var writer = new PayloadWriter();
+        foreach (var (key, version) in rows)
+        {
+            writer.Byte(version.IsTombstone ? Tombstone : version.ExpiresAt.IsZero ? default : Expires);
+            writer.Sized(key.Span);
+            writer.Timestamp(version.Timestamp);
+            if (!version.ExpiresAt.IsZero)
+                writer.Timestamp(version.ExpiresAt);
+            writer.Sized(version.Value.Span);
+        }
+
+        return writer.ToArray();
+    }
+
+    /// <summary>Decodes versions. They share the block's memory.</summary>
+    /// <exception cref="InvalidDataException">The block is malformed.</exception>
+    public static IReadOnlyList<MvccRow> Decode(ReadOnlyMemory<byte> block)
+    {
+        var reader = new PayloadReader(block, "block of versions");
+        var rows = new List<MvccRow>();
+        while (!reader.IsAtEnd)
+        {
+            var (flags, key, timestamp) = (reader.Flags(Tombstone | Expires), reader.Sized(), reader.Timestamp());
+            if (flags == (Tombstone | Expires) || key.Length is 0 or > MvccLimits.MaxKeyBytes || timestamp.IsZero || timestamp == Timestamp.Max)
+                throw reader.Bad("a version has invalid flags, an invalid key or an invalid timestamp");
+            rows.Add(new(key, new(timestamp, flags == Tombstone, flags == Expires ? reader.Timestamp() : default, reader.Sized())));
+        }
+
+        return rows;
+    }
+}

@@ -1,0 +1,113 @@
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>
+/// The rows of backups and restores in the meta range. At most one job runs. A job changes the meta range only on condition that its row still says so. Any
+/// node may therefore end a job that it takes for dead, even by mistake.
+/// </summary>
+internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDetails silo, DatabaseTime time, ILogger<BackupJobs> logger)
+{
+    /// <summary>Jobs that have ended and are still shown.</summary>
+    private const int MaxEnded = 20;
+
+    /// <summary>Writes without an answer after which a change is given up.</summary>
+    private const int MaxUnanswered = 5;
+
+    /// <summary>A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage collection for ever.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
+
+    /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
+    public static void RequireRoom(MetaSnapshot snapshot)
+    {
+        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsBackups) is { } older)
+            throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {older.Name} runs an earlier version, which can neither back up nor restore; upgrade it first");
+        if (snapshot.RunningJob is { Job: var running })
+            throw BackupFailures.Of(ErrorCode.BackupConflict, $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; wait for it, or cancel it");
+    }
+
+    /// <param name="job">The new job.</param>
+    /// <param name="nextRangeId">New ranges get no id below this one. So the cursor of a feed of the saved database fits no restored keyspace.</param>
+    /// <param name="cancellationToken">The node stops.</param>
+    public async Task BeginAsync(BackupJob job, long nextRangeId, CancellationToken cancellationToken)
+    {
+        await ChangeAsync(Rows, nextRangeId, cancellationToken);
+        BackupLog.Began(logger, job.Kind, job.Backup, job.Id, job.Timestamp);
+
+        IEnumerable<MetaChange>? Rows(MetaSnapshot snapshot)
+        {
+            if (snapshot.FindJob(job.Id) is not null)
+                return null;
+            RequireRoom(snapshot);
+            return snapshot.BackupJobs.OrderByDescending(old => old.Job.StartedAt).Skip(MaxEnded)
+                .Select(old => MetaChange.Delete(MetaRows.BackupJobKey(old.Job.Id)))
+                .Append(Put(new(job, silo.SiloAddress.ToParsableString(), time.GetUtcNow())));
+        }
+    }
+
+    /// <summary>Changes a job, and other rows in the same write. Does nothing if the job has ended.</summary>
+    public Task UpdateAsync(string id, Func<BackupJob, BackupJob> update, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken) => ChangeAsync(
+        snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? others(snapshot).Append(Put(row with { Job = update(row.Job), RenewedAt = time.GetUtcNow() })) : null,
+        nextRangeId: 0,
+        cancellationToken);
+
+    /// <summary>Ends a job as done, and changes other rows in the same write. Does nothing if the job has ended.</summary>
+    public async Task FinishAsync(BackupJob done, long bytes, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken)
+    {
+        await UpdateAsync(done.Id, job => job with { State = BackupJobState.Done, Bytes = bytes, EndedAt = time.GetUtcNow() }, others, cancellationToken);
+        if ((await meta.RefreshAsync(cancellationToken)).FindJob(done.Id) is { State: BackupJobState.Done })
+            BackupLog.Done(logger, done.Kind, done.Backup, bytes);
+    }
+
+    /// <summary>Ends a job as failed. Does nothing if the job has ended.</summary>
+    public Task FailAsync(string id, string error, CancellationToken cancellationToken) =>
+        UpdateAsync(id, job => job with { State = BackupJobState.Failed, Error = error, EndedAt = time.GetUtcNow() }, _ => [], cancellationToken);
+
+    /// <summary>Ends a job whose node is gone or silent, and begins to delete the keyspaces of restores that failed. One node calls this regularly.</summary>
+    public async Task CleanUpAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        if (snapshot.RunningJob is { } row && WhyDead(row) is not null)
+        {
+            await live.RefreshAsync(cancellationToken); // its node may have started a moment ago
+            if (WhyDead(row) is { } why)
+            {
+                BackupLog.Failed(logger, null, row.Job.Kind, row.Job.Backup, why);
+                await FailAsync(row.Job.Id, why, cancellationToken);
+            }
+        }
+
+        if (snapshot.Abandoned.Count > 0)
+            await meta.TryChangeAsync(snapshot, snapshot.Catalog, snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)), cancellationToken);
+    }
+
+    private string? WhyDead(BackupJobRow row) =>
+        live.Find(row.Job.Node)?.ToParsableString() != row.Silo ? $"node {row.Job.Node} stopped before the job was done"
+        : time.GetUtcNow() - row.RenewedAt > MaxSilence ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
+        : null;
+
+    private static MetaChange Put(BackupJobRow row) => MetaChange.Put(MetaRows.BackupJobKey(row.Job.Id), row);
+
+    /// <summary>Decides and writes until the write succeeds, or the decision is null. After a write without an answer, the next decision sees whether it happened.</summary>
+    private async Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>?> decide, long nextRangeId, CancellationToken cancellationToken)
+    {
+        for (var unanswered = 0; ;)
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            var catalog = snapshot.Catalog with { NextRangeId = Math.Max(snapshot.Catalog.NextRangeId, nextRangeId) };
+            try
+            {
+                if (decide(snapshot) is not { } rows || await meta.TryChangeAsync(snapshot, catalog, [.. rows], cancellationToken))
+                    return;
+            }
+            catch (GrainDbException exception) when (exception.Failure.Outcome == Outcome.Unknown && unanswered < MaxUnanswered)
+            {
+                unanswered++;
+            }
+        }
+    }
+}

@@ -1,0 +1,17 @@
+using GrainDb.Interfaces.Backups;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Log messages of backups and restores: event ids 2200–2299.</summary>
+internal static partial class BackupLog
+{
+    [LoggerMessage(2200, LogLevel.Information, "{Kind} '{Backup}' began as job {Job}, for timestamp {Timestamp}")]
+    public static partial void Began(ILogger logger, BackupJobKind kind, string backup, string job, string timestamp);
+
+    [LoggerMessage(2201, LogLevel.Information, "{Kind} '{Backup}' is done, with {Bytes} bytes")]
+    public static partial void Done(ILogger logger, BackupJobKind kind, string backup, long bytes);
+
+    [LoggerMessage(2202, LogLevel.Error, "{Kind} '{Backup}' failed: {Reason}")]
+    public static partial void Failed(ILogger logger, Exception? unexpected, BackupJobKind kind, string backup, string reason);
+}

@@ -1,0 +1,83 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Writes one backup: each keyspace as a part, then the manifest, then the file's name.</summary>
+/// <param name="transfer">Reads the keyspaces.</param>
+/// <param name="snapshot">A view that was fetched after <paramref name="at"/> was chosen.</param>
+/// <param name="at">The snapshot of all strong keyspaces.</param>
+/// <param name="request">What the caller wants.</param>
+/// <param name="previous">The backup that this one continues; null for none.</param>
+internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapshot, Timestamp at, BackupRequest request, BackupManifest? previous)
+{
+    public IEnumerable<string> Keyspaces => snapshot.KeyspaceRows
+        .Where(row => row.State == KeyspaceState.Active && (!row.Keyspace.IsSystem || SystemKeyspaces.IsBackedUp(row.Keyspace.Name)))
+        .Select(row => row.Keyspace.Name);
+
+    public async Task RunAsync(JobRun run, BackupDirectory directory)
+    {
+        foreach (var failed in snapshot.BackupJobs.Where(row => row.Job.State == BackupJobState.Failed))
+            directory.Discard(Guid.Parse(failed.Job.Id));
+        var id = Guid.Parse(run.Job.Id);
+        try
+        {
+            using (var writer = directory.Begin(id))
+            {
+                var parts = new List<BackupPart>();
+                foreach (var name in Keyspaces)
+                    parts.Add(await SaveAsync(run, writer, snapshot.FindKeyspace(name)!));
+                writer.Finish(new(id, snapshot.Catalog.DatabaseId, at, snapshot.Catalog.NextRangeId, previous is null ? null : new(request.Since!, previous.Id), parts));
+            }
+
+            await run.ContinueAsync();
+            directory.Publish(id, run.Job.Backup);
+        }
+        finally
+        {
+            directory.Discard(id);
+        }
+
+        await run.FinishAsync(_ => []);
+    }
+
+    private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
+    {
+        var incarnation = map.Ranges[0].Id.Value;
+        var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
+        if (hasHistory && previous?.Parts.FirstOrDefault(part => part.Incarnation == incarnation) is { } earlier && await TrySaveChangesAsync(run, writer, map))
+            return Part(isIncremental: true, earlier.HistoryFrom);
+        var from = hasHistory ? Timestamp.Zero : at;
+        await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
+        {
+            from = Timestamp.Later(from, page.GcThreshold);
+            writer.Append(page.Versions.Span);
+            await run.PassAsync(page.Versions.Length);
+        }
+
+        return Part(isIncremental: false, from);
+
+        BackupPart Part(bool isIncremental, Timestamp historyFrom) =>
+            new(map.Keyspace, incarnation, [.. map.Ranges.Select(range => range.Start)], isIncremental, historyFrom, writer.EndPart());
+    }
+
+    /// <returns>False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.</returns>
+    private async Task<bool> TrySaveChangesAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
+    {
+        await foreach (var page in transfer.ReadAsync(run, map, previous!.Timestamp, at, changesOnly: true))
+        {
+            if (page.GcThreshold > previous.Timestamp)
+            {
+                writer.RestartPart();
+                return false;
+            }
+
+            writer.Append(page.Versions.Span);
+            await run.PassAsync(page.Versions.Length);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,82 @@
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>A job on the node that runs it: its pace, its progress, and its retries. One caller at a time.</summary>
+internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, long bytesPerSecond, TimeProvider time, CancellationToken stopping)
+{
+    /// <summary>Each report makes all nodes read the meta range.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long one step is tried. Elections and restarts of other nodes take much less.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
+
+    private long _bytes;
+    private long _reportedAt = time.GetTimestamp();
+    private long _pacedAt = time.GetTimestamp();
+
+    public BackupJob Job => job;
+
+    public CancellationToken Stopping => stopping;
+
+    /// <summary>Counts bytes, and waits until the rate allows them.</summary>
+    public async Task PassAsync(long bytes)
+    {
+        _bytes += bytes;
+        if (TimeSpan.FromSeconds((double)bytes / bytesPerSecond) - time.GetElapsedTime(_pacedAt) is { Ticks: > 0 } early)
+            await Task.Delay(early, time, stopping);
+        _pacedAt = time.GetTimestamp();
+    }
+
+    /// <summary>Reports progress if that is due, and lets other work run.</summary>
+    /// <exception cref="GrainDbException">The job has ended.</exception>
+    public async Task ContinueAsync()
+    {
+        await Task.Yield();
+        stopping.ThrowIfCancellationRequested();
+        if (time.GetElapsedTime(_reportedAt) >= ReportInterval)
+        {
+            await ChangeAsync(_ => []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the next report may succeed
+            _reportedAt = time.GetTimestamp();
+        }
+
+        if (meta.Current!.RunningJob?.Job.Id != job.Id)
+            throw BackupFailures.Of(ErrorCode.BackupConflict, meta.Current.FindJob(job.Id)?.Error ?? "the job has ended");
+    }
+
+    /// <summary>Runs a step that may be repeated, until it succeeds or fails for good.</summary>
+    public async Task<T> RetryAsync<T>(Func<Task<T>> step)
+    {
+        var budget = new TimeBudget(time, Patience);
+        while (true)
+        {
+            await ContinueAsync();
+            try
+            {
+                return await step();
+            }
+            catch (GrainDbException exception) when (exception.Failure is { Retryable: true } or { Outcome: Outcome.Unknown } && !budget.IsOver)
+            {
+                await Task.Delay(RetryPause, time, stopping);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="RetryAsync{T}"/>
+    public Task RetryAsync(Func<Task> step) => RetryAsync(async () =>
+    {
+        await step();
+        return true;
+    });
+
+    /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
+    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
+
+    /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
+    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.FinishAsync(job, _bytes, rows, stopping);
+}

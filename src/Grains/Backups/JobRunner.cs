@@ -1,0 +1,48 @@
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Runs jobs beyond the request that began them, until the node stops. A stop does not wait for them: it leaves what a crash leaves.</summary>
+internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache meta, MetaRequests requests, TimeProvider time, ILogger<JobRunner> logger) : BackgroundLoop
+{
+    private readonly TaskCompletionSource<CancellationToken> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    protected override ILogger Logger => logger;
+
+    /// <summary>Writes the job's row and begins its steps. The caller cannot cancel this, or a row could be left that no node works on.</summary>
+    public async Task<BackupJob> BeginAsync(BackupJob job, long nextRangeId, Func<JobRun, Task> steps)
+    {
+        var stopping = await _started.Task;
+        await jobs.BeginAsync(job, nextRangeId, stopping);
+        Task.Run(() => CarryOutAsync(new(job, jobs, meta, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
+        return job;
+    }
+
+    protected override Task RunAsync(CancellationToken stopping)
+    {
+        _started.SetResult(stopping);
+        return Task.CompletedTask;
+    }
+
+    private async Task CarryOutAsync(JobRun run, Func<JobRun, Task> steps)
+    {
+        try
+        {
+            await requests.RefreshAsync(run.Stopping); // the steps take a view without the job for its end
+            await steps(run);
+        }
+        catch (Exception exception) when (!run.Stopping.IsCancellationRequested)
+        {
+            var isExpected = exception is GrainDbException or InvalidDataException or IOException or UnauthorizedAccessException;
+            BackupLog.Failed(logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
+
+            // If this write fails too, the job ends by its silence.
+            await jobs.FailAsync(run.Job.Id, isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it", run.Stopping);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Records;
+using GrainDb.Grains.Eventual;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Ranges;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Reads and writes the content of whole keyspaces for a job. Each page is routed anew by its key, so ranges may split, move and change leaders meanwhile.</summary>
+internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, EventualPartitions partitions, EventualTransport transport)
+{
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Finds the same keyspace in a newer view, and not another one of its name.</summary>
+    public static KeyspaceMap Find(MetaSnapshot snapshot, KeyspaceMap map) =>
+        snapshot.FindKeyspace(map.Keyspace.Name) is { IsGoing: false } found && found.Ranges[0].Id == map.Ranges[0].Id ? found : throw Deleted(map.Keyspace.Name);
+
+    /// <summary>Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.</summary>
+    public IAsyncEnumerable<ExportPage> ReadAsync(JobRun run, KeyspaceMap map, Timestamp after, Timestamp upTo, bool changesOnly) =>
+        map.Keyspace.Family == KeyspaceFamily.Strong ? ReadRangesAsync(run, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0)) : ReadPartitionsAsync(run, map);
+
+    /// <summary>Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor moves.</summary>
+    public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
+    {
+        var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
+        foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
+        {
+            var versions = VersionBlock.Encode(ofRange);
+            await (isStrong
+                ? ImportAsync(run, map, ofRange.Key, versions, Timestamp.Zero)
+                : run.RetryAsync(() => MergeAsync(Find(meta.Current!, map).Ranges[ofRange.Key], [.. ofRange.Select(row => new KeyState(row.Key, row.Version.Value))])));
+            await run.PassAsync(versions.Length);
+        }
+    }
+
+    /// <summary>Ends the import of a strong keyspace. It refuses reads before <paramref name="historyFrom"/>, whose versions the backup lacks.</summary>
+    public async Task SealAsync(JobRun run, KeyspaceMap map, Timestamp historyFrom)
+    {
+        for (var index = 0; index < map.Ranges.Count; index++)
+            await ImportAsync(run, map, index, [], Timestamp.Later(historyFrom, Timestamp.Zero.Next));
+    }
+
+    private async IAsyncEnumerable<ExportPage> ReadRangesAsync(JobRun run, KeyspaceMap map, RangeExport request)
+    {
+        while (true)
+        {
+            var page = await CallAsync(run, map, request.Key, (leader, generation) => leader.ExportAsync(request with { Generation = generation }));
+            yield return page;
+            if (page.NextKey is null)
+                yield break;
+            request = request with { Key = page.NextKey, Version = page.NextVersion };
+        }
+    }
+
+    private Task<Failure?> ImportAsync(JobRun run, KeyspaceMap map, int index, byte[] versions, Timestamp threshold) =>
+        CallAsync(run, map, map.Ranges[index].Start, (leader, generation) => leader.ImportAsync(new(versions, threshold, generation)));
+
+    /// <summary>Calls the leader of a key. Imports are idempotent, so they are repeated like reads.</summary>
+    private Task<T> CallAsync<T>(JobRun run, KeyspaceMap map, byte[] key, Func<IKeyRange, long, ValueTask<T>> call)
+        where T : IFailable<T>? => run.RetryAsync(async () =>
+    {
+        var result = await calls.RunAsync(
+            snapshot =>
+            {
+                var range = Find(snapshot, map).Find(key);
+                return call(calls.Leader(range.Id), range.Generation);
+            },
+            isWrite: false,
+            waitsForLeader: true,
+            CallTimeout,
+            run.Stopping);
+        return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
+    });
+
+    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(JobRun run, KeyspaceMap map)
+    {
+        foreach (var range in map.Ranges)
+        {
+            ReadOnlyMemory<byte> after = default;
+            do
+            {
+                (var rows, after) = PartitionPages.Merge(map.Keyspace.Conflict, await run.RetryAsync(() => ReadReplicasAsync(range, after)));
+                yield return new() { Versions = VersionBlock.Encode(rows) };
+            }
+            while (!after.IsEmpty);
+        }
+    }
+
+    private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after)
+    {
+        var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
+        var answers = await Task.WhenAll(configuration.All.Select(async replica =>
+            (replica.Id, Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after)) ?? StatesPage.Refused)));
+        return PartitionPages.IsQuorum(configuration, id => answers.Any(answer => answer.Id == id && answer.Page.Counts))
+            ? [.. answers.Select(answer => answer.Page)]
+            : throw NoQuorum(range);
+    }
+
+    /// <summary>The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by comparison once the keyspace serves.</summary>
+    private async Task MergeAsync(RangeDescriptor range, KeyState[] states)
+    {
+        var answers = await Task.WhenAll(range.Replicas.Select(replica => transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states))));
+        if (answers.Count(answer => answer?.Outcome == EventualOutcome.Done) < EventualLevel.Quorum.Needed(answers.Length))
+            throw NoQuorum(range);
+    }
+
+    private static GrainDbException NoQuorum(RangeDescriptor range) =>
+        BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': fewer than a majority of its replicas answer");
+
+    private static GrainDbException Deleted(string keyspace) => BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{keyspace}' was deleted meanwhile");
+}

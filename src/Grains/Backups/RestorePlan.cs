@@ -1,0 +1,85 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>What a restore creates. Pure.</summary>
+/// <param name="Chain">The backup and those that it continues, the newest first.</param>
+/// <param name="At">The moment.</param>
+/// <param name="Keyspaces">Each saved keyspace, with the configuration that it gets.</param>
+/// <param name="Replaced">Keyspaces that every new cluster has, and that make room if they are empty.</param>
+internal sealed record RestorePlan(
+    IReadOnlyList<BackupFile> Chain, Timestamp At, IReadOnlyList<(SavedKeyspace Saved, KeyspaceDescriptor Target)> Keyspaces, IReadOnlyList<KeyspaceMap> Replaced)
+{
+    /// <summary>Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their logs (<see cref="RestoredSagas"/>).</summary>
+    public static bool NeedsHistory(KeyspaceDescriptor keyspace) => keyspace.Family == KeyspaceFamily.Strong && keyspace.Name != SystemKeyspaces.Sagas;
+
+    /// <exception cref="GrainDbException">The request does not fit the backup or the cluster.</exception>
+    public static RestorePlan Of(RestoreRequest request, IReadOnlyList<BackupFile> chain, MetaSnapshot snapshot, int nodes)
+    {
+        // A time means the end of its millisecond, so the time of the backup itself lies just above its timestamp.
+        var newest = chain[0].Manifest.Timestamp;
+        if (request.At.Milliseconds > newest.Milliseconds)
+            throw BackupFailures.Invalid($"at is after the backup, which was taken at {Show(newest)}");
+        var at = request.At.IsZero || request.At > newest ? newest : request.At;
+        var keyspaces = Choose(request, SavedKeyspace.At(chain, at).Where(saved => saved.Part.Keyspace.CreatedAt <= at).ToList(), at);
+        if (keyspaces.Select(saved => saved.Part).Where(part => NeedsHistory(part.Keyspace)).MaxBy(part => part.HistoryFrom) is { } shortest && shortest.HistoryFrom > at)
+        {
+            var detail = $"the backup lacks keyspace '{shortest.Keyspace.Name}' at {Show(at)}; the next moment that it has is {Show(shortest.HistoryFrom)}";
+            throw new GrainDbException(Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with { GcThreshold = shortest.HistoryFrom });
+        }
+
+        var targets = keyspaces.ConvertAll(saved => (Saved: saved, Target: TargetOf(saved.Part.Keyspace, request.As, at, nodes)));
+        var taken = targets.Select(pair => snapshot.FindKeyspace(pair.Target.Name)).OfType<KeyspaceMap>().ToList();
+        foreach (var map in taken)
+        {
+            if (map.State != KeyspaceState.Active)
+                throw BackupFailures.Of(ErrorCode.Unavailable, $"keyspace '{map.Keyspace.Name}' is being created or deleted; try again in a moment");
+            if (request.Keyspace is not null || map.Keyspace is not ({ IsSystem: true } or { Name: SystemKeyspaces.Default or SystemKeyspaces.Cache }))
+                throw InTheWay(map, "exists");
+        }
+
+        return new(chain, at, targets, taken);
+    }
+
+    public static GrainDbException InTheWay(KeyspaceMap map, string why) => BackupFailures.Of(
+        ErrorCode.KeyspaceExists, $"keyspace '{map.Keyspace.Name}' {why}, and a restore overwrites nothing; restore one keyspace under a new name, or all into a new cluster");
+
+    private static List<SavedKeyspace> Choose(RestoreRequest request, List<SavedKeyspace> all, Timestamp at)
+    {
+        if (request.Keyspace is null)
+        {
+            return request.As is not null ? throw BackupFailures.Invalid("as is the new name of one keyspace, so keyspace must be given too")
+                : all.Count == 0 ? throw BackupFailures.Invalid($"no keyspace of the backup existed at {Show(at)}")
+                : all;
+        }
+
+        var one = all.Find(saved => saved.Part.Keyspace.Name == request.Keyspace)
+            ?? throw BackupFailures.Of(ErrorCode.KeyspaceNotFound, $"the backup has no keyspace '{request.Keyspace}' that existed at {Show(at)}");
+        if (one.Part.Keyspace.IsSystem)
+            throw BackupFailures.Of(ErrorCode.Forbidden, $"keyspace '{request.Keyspace}' belongs to the system, and is restored only with all others");
+        return one.Part.Keyspace.Family == KeyspaceFamily.Eventual && !request.At.IsZero
+            ? throw BackupFailures.Of(ErrorCode.UnsupportedForFamily, $"keyspace '{request.Keyspace}' is eventual and has no history; leave out at")
+            : [one];
+    }
+
+    private static KeyspaceDescriptor TargetOf(KeyspaceDescriptor saved, string? name, Timestamp at, int nodes)
+    {
+        var keepsFactor = !saved.HasDefaultReplicationFactor && !saved.IsSystem && saved.ReplicationFactor <= nodes;
+        var target = saved with
+        {
+            Name = name ?? saved.Name,
+            ReplicationFactor = keepsFactor ? saved.ReplicationFactor : KeyspaceDescriptor.DefaultReplicationFactor,
+            Generation = 1,
+            RestoredTo = at,
+        };
+        return !SystemKeyspaces.IsBackedUp(saved.Name) && KeyspaceRules.Check(target) is { } invalid ? throw new GrainDbException(invalid) : target;
+    }
+
+    private static string Show(Timestamp timestamp) => FormattableString.Invariant($"{timestamp.ToTime():yyyy-MM-dd'T'HH:mm:ss.fff'Z'} ({timestamp})");
+}

@@ -1,0 +1,9 @@
+using GrainDb.Interfaces.Backups;
+
+namespace GrainDb.Grains.Meta;
+
+/// <summary>A backup or restore. While a backup runs, leaders collect no versions. While a restore runs, it owns the hidden keyspaces that it names.</summary>
+/// <param name="Job">What callers see.</param>
+/// <param name="Silo">The silo that runs it. The job ends with this silo.</param>
+/// <param name="RenewedAt">When the job last reported progress.</param>
+internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset RenewedAt);
