@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using GrainDb.Cli.Backups;
 using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
@@ -64,6 +65,8 @@ public static class Verbs
         new RingVerb(),
         new PlanVerb(),
         new DrainVerb(),
+        new BackupVerb(),
+        new RestoreVerb(),
     ];
 
     private static void Bind(Command command, CommonOptions common, Shell shell)

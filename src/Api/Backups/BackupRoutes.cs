@@ -1,3 +1,4 @@
+using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
 using GrainDb.Interfaces.Backups;
@@ -18,6 +19,7 @@ internal static class BackupRoutes
         group.MapPost("/backups", (Delegate)api.BackUpAsync).WithName("backUp").WithSummary("Take a backup")
             .WithDescription("This node writes all keyspaces into one file in its directory for backups, while the cluster serves.")
             .WithJsonBody(typeof(BackupBody), required: true)
+            .WithIdempotency()
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(BackupJob))
             .WithErrors(ErrorCode.BackupNotFound, ErrorCode.BackupConflict, ErrorCode.BackupDamaged, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
         group.MapGet("/backups", (Delegate)api.ListAsync).WithName("listBackups").WithSummary("List backups and jobs")
@@ -26,6 +28,7 @@ internal static class BackupRoutes
         group.MapPost("/restore", (Delegate)api.RestoreAsync).WithName("restore").WithSummary("Restore a backup")
             .WithDescription("Restores all keyspaces into a new cluster, or one under a free name. They appear together when the job is done.")
             .WithJsonBody(typeof(RestoreBody), required: true)
+            .WithIdempotency()
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(BackupJob))
             .WithErrors(ErrorCode.BackupNotFound, ErrorCode.BackupConflict, ErrorCode.BackupDamaged, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType)
             .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.KeyspaceExists, ErrorCode.SnapshotTooOld, ErrorCode.Forbidden, ErrorCode.UnsupportedForFamily);

@@ -1,9 +1,9 @@
+using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
 
@@ -15,21 +15,25 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
     public async Task<Accepted<BackupJob>> BackUpAsync(HttpContext context)
     {
         QueryParameters.Read(context);
-        var body = await JsonBody.ReadAsync(context, BackupJson.Default.BackupBody, options.MaxRequestBytes);
+        var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
+        var body = JsonBody.Parse(bytes, BackupJson.Default.BackupBody);
+        var stamp = RequestHash.Stamp(IdempotencyKey.Read(context.Request.Headers), "POST /v1/admin", "backups", bytes);
         using var deadline = Deadline.Start(context);
-        return Accepted(await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), deadline.Token));
+        return Accepted(context, await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), stamp, deadline.Token));
     }
 
     public async Task<Accepted<BackupJob>> RestoreAsync(HttpContext context)
     {
         QueryParameters.Read(context);
-        var body = await JsonBody.ReadAsync(context, BackupJson.Default.RestoreBody, options.MaxRequestBytes);
+        var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
+        var body = JsonBody.Parse(bytes, BackupJson.Default.RestoreBody);
+        var stamp = RequestHash.Stamp(IdempotencyKey.Read(context.Request.Headers), "POST /v1/admin", "restore", bytes);
         var from = body.From ?? throw BadInput.Request("from is missing; it is the name of a backup.");
         var at = Timestamp.Zero;
         if (body.At is { } text && (!AsOf.TryParse(text, out at) || at.IsZero))
             throw BadInput.Request($"at is '{QueryParameters.Shorten(text)}'; it must be a timestamp of 16 hex digits above 0, or an RFC 3339 time with its offset.");
         using var deadline = Deadline.Start(context);
-        return Accepted(await backups.BeginRestoreAsync(new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)), deadline.Token));
+        return Accepted(context, await backups.BeginRestoreAsync(new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)), stamp, deadline.Token));
     }
 
     public async Task<Ok<BackupList>> ListAsync(HttpContext context)
@@ -55,9 +59,13 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
 
     private static string? CheckKeyspace(string member, string? name) => name is null || KeyspaceName.IsValid(name)
         ? name
-        : throw BadInput.Request($"{member} is '{QueryParameters.Shorten(name)}'; it must be 1 to {KeyspaceLimits.MaxNameLength} of a-z 0-9 - _ . beginning with a letter.");
+        : throw BadInput.Request($"{member} is '{QueryParameters.Shorten(name)}'; it must be {KeyspaceName.Rule}.");
 
-    private static Accepted<BackupJob> Accepted(BackupJob job) => TypedResults.Accepted($"/v1/admin/backups/jobs/{job.Id}", job);
+    private static Accepted<BackupJob> Accepted(HttpContext context, BegunJob begun)
+    {
+        IdempotencyKey.SetReplay(context.Response.Headers, begun.IsRepeated);
+        return TypedResults.Accepted($"/v1/admin/backups/jobs/{begun.Job.Id}", begun.Job);
+    }
 
     private static GrainDbException NotFound(string id) => BadInput.Of(ErrorCode.BackupNotFound, $"There is no job '{QueryParameters.Shorten(id)}', or it ended long ago.");
 }

@@ -1,8 +1,10 @@
+using System.Text;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Backups;
@@ -31,13 +33,21 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; wait for it, or cancel it");
     }
 
+    /// <summary>Returns the job that the same request began before; null if it began none.</summary>
+    public async Task<BegunJob?> FindRepeatedAsync(IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
+        idempotency is not null && await meta.FindRepeatedAsync(idempotency, cancellationToken) is { } answer ? await RepeatedAsync(answer, cancellationToken) : null;
+
     /// <param name="job">The new job.</param>
     /// <param name="nextRangeId">New ranges get no id below this one. So the cursor of a feed of the saved database fits no restored keyspace.</param>
+    /// <param name="idempotency">Stored with the row; null for none.</param>
     /// <param name="cancellationToken">The node stops.</param>
-    public async Task BeginAsync(BackupJob job, long nextRangeId, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginAsync(BackupJob job, long nextRangeId, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
     {
-        await ChangeAsync(Rows, nextRangeId, cancellationToken);
+        var id = MetaRows.Bytes(job.Id);
+        if (await ChangeAsync(Rows, nextRangeId, idempotency is null ? null : idempotency with { Answer = id }, cancellationToken) is { } first && !first.Span.SequenceEqual(id))
+            return await RepeatedAsync(first, cancellationToken);
         BackupLog.Began(logger, job.Kind, job.Backup, job.Id, job.Timestamp);
+        return new(job, IsRepeated: false);
 
         IEnumerable<MetaChange>? Rows(MetaSnapshot snapshot)
         {
@@ -54,6 +64,7 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     public Task UpdateAsync(string id, Func<BackupJob, BackupJob> update, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken) => ChangeAsync(
         snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? others(snapshot).Append(Put(row with { Job = update(row.Job), RenewedAt = time.GetUtcNow() })) : null,
         nextRangeId: 0,
+        idempotency: null,
         cancellationToken);
 
     /// <summary>Ends a job as done, and changes other rows in the same write. Does nothing if the job has ended.</summary>
@@ -85,6 +96,11 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)), cancellationToken);
     }
 
+    private async Task<BegunJob> RepeatedAsync(ReadOnlyMemory<byte> id, CancellationToken cancellationToken) =>
+        (await meta.RefreshAsync(cancellationToken)).FindJob(Encoding.UTF8.GetString(id.Span)) is { } job
+            ? new(job, IsRepeated: true)
+            : throw BackupFailures.Of(ErrorCode.BackupNotFound, "a request with this idempotency key began a job before, which ended long ago");
+
     private string? WhyDead(BackupJobRow row) =>
         live.Find(row.Job.Node)?.ToParsableString() != row.Silo ? $"node {row.Job.Node} stopped before the job was done"
         : time.GetUtcNow() - row.RenewedAt > MaxSilence ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
@@ -93,7 +109,9 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     private static MetaChange Put(BackupJobRow row) => MetaChange.Put(MetaRows.BackupJobKey(row.Job.Id), row);
 
     /// <summary>Decides and writes until the write succeeds, or the decision is null. After a write without an answer, the next decision sees whether it happened.</summary>
-    private async Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>?> decide, long nextRangeId, CancellationToken cancellationToken)
+    /// <returns>The stored answer if the idempotency key has taken effect before.</returns>
+    private async Task<ReadOnlyMemory<byte>?> ChangeAsync(
+        Func<MetaSnapshot, IEnumerable<MetaChange>?> decide, long nextRangeId, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
     {
         for (var unanswered = 0; ;)
         {
@@ -101,8 +119,11 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
             var catalog = snapshot.Catalog with { NextRangeId = Math.Max(snapshot.Catalog.NextRangeId, nextRangeId) };
             try
             {
-                if (decide(snapshot) is not { } rows || await meta.TryChangeAsync(snapshot, catalog, [.. rows], cancellationToken))
-                    return;
+                if (decide(snapshot) is not { } rows)
+                    return null;
+                var change = await meta.TryChangeAsync(snapshot, catalog, [.. rows], idempotency, cancellationToken);
+                if (change.IsDone || change.Repeated is not null)
+                    return change.Repeated;
             }
             catch (GrainDbException exception) when (exception.Failure.Outcome == Outcome.Unknown && unanswered < MaxUnanswered)
             {

@@ -3,6 +3,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Backups;
@@ -15,12 +16,13 @@ internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache met
     protected override ILogger Logger => logger;
 
     /// <summary>Writes the job's row and begins its steps. The caller cannot cancel this, or a row could be left that no node works on.</summary>
-    public async Task<BackupJob> BeginAsync(BackupJob job, long nextRangeId, Func<JobRun, Task> steps)
+    public async Task<BegunJob> BeginAsync(BackupJob job, long nextRangeId, IdempotencyStamp? idempotency, Func<JobRun, Task> steps)
     {
         var stopping = await _started.Task;
-        await jobs.BeginAsync(job, nextRangeId, stopping);
-        Task.Run(() => CarryOutAsync(new(job, jobs, meta, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
-        return job;
+        var begun = await jobs.BeginAsync(job, nextRangeId, idempotency, stopping);
+        if (!begun.IsRepeated)
+            Task.Run(() => CarryOutAsync(new(job, jobs, meta, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
+        return begun;
     }
 
     protected override Task RunAsync(CancellationToken stopping)

@@ -7,6 +7,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Backups;
 
@@ -18,8 +19,10 @@ internal sealed class NodeBackups(
         ? new(files, path)
         : throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {node.Name} has no directory for backups; start it with --backups DIR");
 
-    public async Task<BackupJob> BeginBackupAsync(BackupRequest request, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginBackupAsync(BackupRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
     {
+        if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
+            return repeated;
         if (request is { Since: not null, History: false })
             throw BackupFailures.Invalid("an incremental backup is the history since the previous one, so it cannot be taken without history");
         var previous = request.Since is null ? null : ReadFiles(() => OpenChain("since", request.Since))[0].Manifest;
@@ -32,11 +35,14 @@ internal sealed class NodeBackups(
         if (previous is not null && (previous.Database != snapshot.Catalog.DatabaseId || previous.Timestamp >= at))
             throw BackupFailures.Invalid($"since: '{request.Since}' is no earlier backup of this database; take a full backup");
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
-        return await runner.BeginAsync(NewJob(BackupJobKind.Backup, name, at, steps.Keyspaces), nextRangeId: 0, run => steps.RunAsync(run, Directory)).WaitAsync(cancellationToken);
+        var job = NewJob(BackupJobKind.Backup, name, at, steps.Keyspaces);
+        return await runner.BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, Directory)).WaitAsync(cancellationToken);
     }
 
-    public async Task<BackupJob> BeginRestoreAsync(RestoreRequest request, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginRestoreAsync(RestoreRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
     {
+        if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
+            return repeated;
         var chain = ReadFiles(() => OpenChain("from", request.From));
         var snapshot = await meta.RefreshAsync(cancellationToken);
         BackupJobs.RequireRoom(snapshot);
@@ -47,7 +53,7 @@ internal sealed class NodeBackups(
         if (!context.Clock.TryReceive(manifest.Timestamp))
             throw BackupFailures.Invalid($"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, so versions would go back; correct the clocks, or wait");
         var job = NewJob(BackupJobKind.Restore, request.From, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
-        return await runner.BeginAsync(job, manifest.NextRangeId, run => restore.RunAsync(run, plan)).WaitAsync(cancellationToken);
+        return await runner.BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan)).WaitAsync(cancellationToken);
     }
 
     public async Task<BackupList> ListAsync(CancellationToken cancellationToken)

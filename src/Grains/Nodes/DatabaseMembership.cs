@@ -6,6 +6,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
@@ -17,7 +18,7 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>
 /// Joins this node to the database, and keeps its view of the meta range fresh. Each round is idempotent: (1) Fetch the view. If there is no database yet, the
 /// first bootstrap node forms the meta range and creates it. (2) Refuse a database other than the one in the data directory. (3) Write the node's row. (4) On
-/// one live node, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all bootstrap nodes are up. (5) Delete
+/// one live node, end dead backup jobs, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all bootstrap nodes are up. (5) Delete
 /// replicas of deleted ranges.
 /// </summary>
 internal sealed class DatabaseMembership(
@@ -28,6 +29,7 @@ internal sealed class DatabaseMembership(
     MetaFormation formation,
     KeyspaceCatalog keyspaces,
     BackupJobs backups,
+    BuiltInSagas sagas,
     LiveNodes live,
     NodeHints hints,
     TimeProvider time,
@@ -94,6 +96,7 @@ internal sealed class DatabaseMembership(
         if (snapshot.FirstLive(live) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
+        sagas.Follow(meta.Current!);
         if (snapshot.RunningJob is { Job.Kind: BackupJobKind.Restore })
             return null; // it may be replacing the keyspaces of the first start, and its operator must reach the node
         var missing = node.BootstrapNodes.Where(name => snapshot.FindNode(name) is null).ToList();

@@ -1,5 +1,8 @@
+using System.Threading.Channels;
 using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
@@ -10,9 +13,29 @@ internal sealed class BuiltInSagas(IEnumerable<SagaDefinition> builtIn, SagaDefi
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
+    private readonly Channel<bool> _replaced = Channel.CreateBounded<bool>(1);
+    private RangeId? _firstRange;
+
     protected override ILogger Logger => logger;
 
+    /// <summary>Stores the definitions again if a restore has replaced their keyspace. One caller at a time.</summary>
+    public void Follow(MetaSnapshot snapshot)
+    {
+        if (snapshot.FindActive(SystemKeyspaces.Sagas)?.Ranges[0].Id is not { } first)
+            return;
+        if (_firstRange is { } known && known != first)
+            _replaced.Writer.TryWrite(true);
+        _firstRange = first;
+    }
+
     protected override async Task RunAsync(CancellationToken stopping)
+    {
+        do
+            await StoreAsync(stopping);
+        while (await _replaced.Reader.ReadAsync(stopping));
+    }
+
+    private async Task StoreAsync(CancellationToken stopping)
     {
         foreach (var definition in builtIn)
         {

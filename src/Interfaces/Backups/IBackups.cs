@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Backups;
 
@@ -15,6 +16,11 @@ public sealed record BackupRequest(string? To, bool History = true, string? Sinc
 /// <param name="As">A new name for this keyspace; null for the old one.</param>
 public sealed record RestoreRequest(string From, Timestamp At = default, string? Keyspace = null, string? As = null);
 
+/// <summary>The result of a request that begins a job.</summary>
+/// <param name="Job">The job.</param>
+/// <param name="IsRepeated">Whether an earlier request with the same idempotency key began it.</param>
+public sealed record BegunJob(BackupJob Job, bool IsRepeated);
+
 /// <summary>
 /// Backups in the backup directory of this node. A cluster runs one backup or restore at a time, on the node that was asked. Failures are
 /// <see cref="Errors.GrainDbException"/>.
@@ -22,10 +28,10 @@ public sealed record RestoreRequest(string From, Timestamp At = default, string?
 public interface IBackups
 {
     /// <summary>Begins a backup. It has everything that strong keyspaces acknowledged before this call.</summary>
-    Task<BackupJob> BeginBackupAsync(BackupRequest request, CancellationToken cancellationToken);
+    Task<BegunJob> BeginBackupAsync(BackupRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
 
     /// <summary>Begins a restore. Its keyspaces appear together when it is done.</summary>
-    Task<BackupJob> BeginRestoreAsync(RestoreRequest request, CancellationToken cancellationToken);
+    Task<BegunJob> BeginRestoreAsync(RestoreRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
 
     /// <summary>Lists the backups of this node, and the jobs of the cluster.</summary>
     Task<BackupList> ListAsync(CancellationToken cancellationToken);

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Engine.Eventual;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -90,6 +91,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IKeyspaceCatalog>(catalog);
         builder.Services.AddSingleton<IClusterView>(cluster);
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
+        builder.Services.AddSingleton<IBackups>(new FakeBackups());
         builder.Services.AddGrainDbApi(options ?? new ApiOptions());
         add?.Invoke(builder);
         var app = builder.Build();

@@ -1,5 +1,7 @@
 using System.Text;
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Cluster.Tests.Meta;
@@ -7,7 +9,7 @@ namespace GrainDb.Cluster.Tests.Meta;
 /// <summary>In a rolling upgrade nothing is written that a node of an earlier version would not understand.</summary>
 public sealed class NodeFormatsTests
 {
-    private const string Today = """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1,"state":"Active","http":null,"recordFormat":3}""";
+    private const string Today = """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1,"state":"Active","http":null,"recordFormat":4}""";
 
     /// <summary>As release 1969709 writes it.</summary>
     private const string Earlier = """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1,"state":"Active","http":null}""";
@@ -26,6 +28,13 @@ public sealed class NodeFormatsTests
         Assert.True(View(Today).MayMove);
         Assert.False(View(Today, Earlier).MayMove);
         Assert.True(MetaSnapshot.FromRows([.. RowsOf(Today, Earlier), Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = ["n2"] }))]).MayMove);
+    }
+
+    [Fact]
+    public void No_backup_or_restore_begins_beside_an_earlier_node()
+    {
+        BackupJobs.RequireRoom(View(Today));
+        Assert.Contains("node n2 runs an earlier version", Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier))).Message, StringComparison.Ordinal);
     }
 
     private static MetaSnapshot View(params string[] nodes) => MetaSnapshot.FromRows(RowsOf(nodes));

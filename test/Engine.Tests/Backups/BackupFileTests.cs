@@ -1,0 +1,91 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Backups;
+
+public sealed class BackupFileTests : IDisposable
+{
+    private readonly string _path = Directory.CreateTempSubdirectory("graindb-test-").FullName;
+
+    private BackupDirectory Backups => new(new NativeFileSystem(), _path);
+
+    public void Dispose() => Directory.Delete(_path, recursive: true);
+
+    [Fact]
+    public void A_flipped_bit_in_any_byte_and_a_cut_at_any_byte_are_named()
+    {
+        Write("a", at: 1);
+        Assert.Equal([[1, 2, 3], [4, 5]], Verify("a"));
+        var whole = File.ReadAllBytes(Path.Combine(_path, "a.backup"));
+        for (var at = 0; at < whole.Length; at++)
+        {
+            AssertNamed($"flip{at}", [.. whole[..at], (byte)(whole[at] ^ (1 << (at % 8))), .. whole[(at + 1)..]], "damaged");
+            AssertNamed($"cut{at}", whole[..at], "cut short");
+        }
+
+        AssertNamed("swapped", [.. whole[..8], .. whole[19..29], .. whole[8..19], .. whole[29..]], "not those of its manifest");
+
+        void AssertNamed(string name, byte[] content, string words)
+        {
+            File.WriteAllBytes(Path.Combine(_path, $"{name}.backup"), content);
+            AssertRefused(name, words);
+        }
+    }
+
+    [Fact]
+    public void A_backup_continues_only_the_very_backup_in_its_own_directory()
+    {
+        var first = Write("a", at: 1);
+        Write("b", at: 2, first);
+        Assert.Equal(4, Verify("b").Count);
+
+        File.Delete(Path.Combine(_path, "a.backup"));
+        AssertRefused("b", "missing");
+        Write("a", at: 1);
+        AssertRefused("b", "another backup has that name");
+        Write("c", at: 2, first with { Name = "../a" });
+        AssertRefused("c", "invalid name");
+    }
+
+    [Fact]
+    public void A_name_is_not_taken_twice()
+    {
+        var first = Write("a", at: 1);
+        Assert.Throws<IOException>(() => Write("a", at: 2));
+        Assert.Equal(first.Id, Backups.Open(Assert.Single(Backups.Names())).Manifest.Id);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("..")]
+    [InlineData("/a")]
+    [InlineData("a/../../b")]
+    [InlineData("a\\b")]
+    [InlineData("c:a")]
+    [InlineData("a\0")]
+    [InlineData("a\n")]
+    public void A_path_is_no_name(string name) => Assert.False(BackupDirectory.IsName(name));
+
+    private void AssertRefused(string name, string words) => Assert.Contains(words, Assert.Throws<InvalidDataException>(() => Verify(name)).Message, StringComparison.Ordinal);
+
+    private List<byte[]> Verify(string name) => [.. Backups.ChainOf(Backups.Open(name)).SelectMany(file => file.ReadBlocks())];
+
+    private BackupLink Write(string name, ulong at, BackupLink? since = null)
+    {
+        var id = Guid.NewGuid();
+        using (var writer = Backups.Begin(id))
+        {
+            writer.Append(new byte[5000]);
+            writer.RestartPart();
+            writer.Append([1, 2, 3]);
+            writer.Append([4, 5]);
+            writer.Finish(new(id, Guid.Empty, new(at), 2, since, [new(new KeyspaceDescriptor { Name = "k" }, 1, [[]], since is not null, Timestamp.Zero, writer.EndPart())]));
+        }
+
+        Backups.Publish(id, name);
+        return new(name, id);
+    }
+}
