@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -23,7 +24,7 @@ internal sealed class NodeHttp : IAsyncDisposable
     private static readonly Type[] FromNode =
     [
         typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
-        typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
+        typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(IBackups), typeof(TimeProvider), typeof(ILoggerFactory),
     ];
 
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();

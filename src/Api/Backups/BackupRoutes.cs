@@ -32,7 +32,7 @@ internal static class BackupRoutes
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(BackupJob))
             .WithErrors(ErrorCode.BackupNotFound, ErrorCode.BackupConflict, ErrorCode.BackupDamaged, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType)
             .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.KeyspaceExists, ErrorCode.SnapshotTooOld, ErrorCode.Forbidden, ErrorCode.UnsupportedForFamily);
-        group.MapGet("/backups/jobs/{id}", api.GetJobAsync).WithName("getBackupJob").WithSummary("Get the job of a backup or restore")
+        group.MapGet("/backups/jobs/{id}", api.GetJobAsync).WithName("getBackupJob").WithSummary("Get a backup job")
             .WithPath("id", "Its id.")
             .WithAnswer(StatusCodes.Status200OK, "The job.", typeof(BackupJob))
             .WithErrors(ErrorCode.BackupNotFound);
