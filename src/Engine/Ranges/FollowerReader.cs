@@ -22,6 +22,9 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
 {
     private readonly ServedBy _servedBy = new(region, descriptor.Id, node, ReplicaRole.Follower);
 
+    /// <summary>Whether the range was filled from a backup. Imports change the past, so the replica has no snapshot before the last one sets its GC threshold.</summary>
+    public bool IsImported { get; init; }
+
     /// <summary>Reads a key.</summary>
     public ReadResult Read(RangeRead request)
     {
@@ -89,6 +92,8 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being split off");
         if (acceptor.IsRecovering)
             return Unavailable("it is being restored");
+        if (IsImported && replica.Store.GcThreshold.IsZero)
+            return Unavailable("it does not have the whole backup yet");
         if (newest.IsZero)
             return Unavailable("it has not heard from a leader yet");
         if (at > newest)

@@ -86,7 +86,8 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
             return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has no usable replica of range {_range}"));
         if (meta.Find(_range) is not { } descriptor)
             return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know range {_range} yet"));
-        var partitioning = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace.Partitioning ?? KeyspacePartitioning.Range;
-        return (new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region), null);
+        var keyspace = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace;
+        var partitioning = keyspace?.Partitioning ?? KeyspacePartitioning.Range;
+        return (new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region) { IsImported = keyspace is { RestoredTo.IsZero: false } }, null);
     }
 }

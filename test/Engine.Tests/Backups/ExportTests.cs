@@ -3,6 +3,7 @@ using CsCheck;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Tests.Eventual;
 using GrainDb.Engine.Tests.Ranges;
@@ -10,6 +11,7 @@ using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using Xunit;
 
@@ -79,6 +81,21 @@ public sealed class ExportTests
         Assert.True(target.Write(RangeRig.Put("k", "3")).Version > second);
 
         Task<Failure?> ImportAsync(ReadOnlyMemory<byte> block, Timestamp threshold) => target.Leader.ImportAsync(new(block, threshold, 1)).AsTask();
+    }
+
+    [Fact]
+    public async Task A_follower_serves_nothing_before_the_last_import()
+    {
+        var rig = RangeRig.New();
+        var follower = new FollowerReader(rig.Acceptor, RangeRig.Descriptor, KeyspacePartitioning.Range, "node1", "local") { IsImported = true };
+        var read = new RangeRead("k"u8.ToArray(), new Timestamp(5), 1);
+        Assert.Equal(ErrorCode.Unavailable, follower.Read(read).Failure?.Code);
+
+        var last = rig.Leader.ImportAsync(new(VersionBlock.Encode([new(read.Key, new(read.AsOf, IsTombstone: false, default, default))]), new Timestamp(1), 1));
+        rig.Flush();
+
+        Assert.Null(await last);
+        Assert.True(follower.Read(read).Found);
     }
 
     [Fact]
