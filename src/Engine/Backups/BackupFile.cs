@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using System.Text.Json;
 using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Backups;
@@ -70,12 +69,12 @@ public sealed class BackupFile
         var json = Read(file, trailerAt - length, (int)length);
         if (!SHA256.HashData(json).AsSpan().SequenceEqual(trailer.AsSpan(sizeof(uint), SHA256.HashSizeInBytes)))
             throw Damaged("its manifest has a wrong checksum");
-        if (Parse(json) is not { } manifest || manifest.Timestamp.Milliseconds > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+        if (ManifestCodec.Decode(json) is not { } manifest)
             throw Damaged("its manifest cannot be read");
         long end = BackupFormat.Header.Length;
         foreach (var part in manifest.Parts)
         {
-            if (part is null || part.Blocks.Offset != end || part.Blocks.Length < 0 || part.HistoryFrom > manifest.Timestamp || !AreBounds(part.Starts))
+            if (part.Blocks.Offset != end || part.Blocks.Length < 0 || part.HistoryFrom > manifest.Timestamp || !AreBounds(part.Starts))
                 throw Damaged("its manifest contradicts itself");
             end += part.Blocks.Length;
         }
@@ -85,18 +84,6 @@ public sealed class BackupFile
 
     private static bool AreBounds(IReadOnlyList<byte[]> starts) =>
         starts is [[], ..] && starts.Zip(starts.Skip(1)).All(pair => pair.First.AsSpan().SequenceCompareTo(pair.Second) < 0);
-
-    private static BackupManifest? Parse(byte[] json)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(json, ManifestJson.Default.BackupManifest);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 
     private byte[] Read(IWalFile file, long offset, int length)
     {

@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
@@ -33,16 +31,3 @@ public sealed record BackupPart(KeyspaceDescriptor Keyspace, long Incarnation, I
 /// <param name="Length">Bytes of all.</param>
 /// <param name="Sha256">Hash of these bytes, in lower-case hex digits.</param>
 public sealed record BackupExtent(long Offset, long Length, string Sha256);
-
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-    IgnoreReadOnlyProperties = true, RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true, Converters = [typeof(TimestampText)])]
-[JsonSerializable(typeof(BackupManifest))]
-internal sealed partial class ManifestJson : JsonSerializerContext;
-
-internal sealed class TimestampText : JsonConverter<Timestamp>
-{
-    public override Timestamp Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        Timestamp.TryParse(reader.GetString(), out var timestamp) ? timestamp : throw new JsonException("a timestamp must have 16 hex digits");
-
-    public override void Write(Utf8JsonWriter writer, Timestamp value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
-}

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text.Json;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
 
@@ -54,7 +53,7 @@ public sealed class BackupWriter : IDisposable
     /// <summary>Writes the manifest, and makes the content durable.</summary>
     public void Finish(BackupManifest manifest)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(manifest, ManifestJson.Default.BackupManifest);
+        var json = ManifestCodec.Encode(manifest);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(json.Length, BackupFormat.MaxBlockBytes, nameof(manifest));
         var tail = new PayloadWriter();
         tail.Bytes(json);

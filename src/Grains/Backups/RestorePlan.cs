@@ -75,7 +75,6 @@ internal sealed record RestorePlan(
         {
             Name = name ?? saved.Name,
             ReplicationFactor = keepsFactor ? saved.ReplicationFactor : KeyspaceDescriptor.DefaultReplicationFactor,
-            Generation = 1,
             RestoredTo = at,
         };
         return !SystemKeyspaces.IsBackedUp(saved.Name) && KeyspaceRules.Check(target) is { } invalid ? throw new GrainDbException(invalid) : target;

@@ -79,7 +79,8 @@ public sealed class NodesDownTests : IAsyncLifetime
         do
         {
             var snapshot = await meta.RefreshAsync(Cancellation);
-            var ranges = KeyspacePlacement.Place(snapshot.Rings.Values.Single(), keyspace, KeyspacePlacement.Starts(keyspace), snapshot.Catalog.NextRangeId, new HashSet<string> { "Silo_0", "Silo_1" });
+            var ranges = KeyspacePlacement.Place(
+                snapshot.Rings.Values.Single(), keyspace, KeyspacePlacement.Starts(keyspace), snapshot.Catalog.NextRangeId, new HashSet<string> { "Silo_0", "Silo_1" });
             isBegun = await meta.TryChangeAsync(
                 snapshot,
                 snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length },

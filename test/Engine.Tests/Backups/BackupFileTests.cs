@@ -1,7 +1,9 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
 using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
@@ -56,6 +58,21 @@ public sealed class BackupFileTests : IDisposable
         var first = Write("a", at: 1);
         Assert.Throws<IOException>(() => Write("a", at: 2));
         Assert.Equal(first.Id, Backups.Open(Assert.Single(Backups.Names())).Manifest.Id);
+    }
+
+    [Fact]
+    public void A_manifest_keeps_every_setting_of_a_keyspace()
+    {
+        var usual = new KeyspaceDescriptor { Name = "usual" };
+        var saved = usual with { Name = "k", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = 2, SplitKeys = [[7]], ReplicationFactor = 5, CreatedAt = new(9) };
+        saved = saved with { HasDefaultReplicationFactor = true, Retention = TimeSpan.FromDays(2), Conflict = ConflictPolicy.Counter, Sloppy = true, DefaultIsolation = IsolationLevel.Serializable };
+
+        var read = ManifestCodec.Decode(ManifestCodec.Encode(new(default, default, default, 1, null, [new(saved, 1, [[]], false, default, new(8, 0, ""))])))!.Parts[0].Keyspace;
+
+        Assert.Equal(saved.SplitKeys, read.SplitKeys);
+        Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys });
+        var notSaved = typeof(KeyspaceDescriptor).GetProperties().Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
+        Assert.Equal([nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
     }
 
     [Theory]
