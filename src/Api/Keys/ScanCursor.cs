@@ -14,7 +14,7 @@ namespace GrainDb.Api.Keys;
 ///      0      1  version, 1
 ///      1      8  hash of the query: keyspace, bounds, order, keysOnly, asOf (first 8 bytes of SHA-256)
 ///      9      8  read timestamp of every page
-///     17      n  resume key, a routing key: at most 8 + 4096 bytes
+///     17      n  resume key, a routing key: at most 8 + 4096 bytes; in restored history 8 more
 ///   17+n      4  CRC-32C of all before
 /// </code>
 /// A cursor is only valid for its query. It needs no protection, because a client could request the same page with <c>asOf</c> and bounds.
@@ -26,7 +26,7 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
 {
     private const byte Version = 1;
     private const int HeaderLength = 17;
-    private const int MaxResumeKey = 8 + KeyLimits.MaxKeyBytes;
+    private const int MaxResumeKey = 8 + KeyLimits.MaxKeyBytes + 8;
 
     /// <summary>Hashes a query without its limit, which can differ between pages.</summary>
     public static ulong Hash(string keyspace, ScanQuery query)

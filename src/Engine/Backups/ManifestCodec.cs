@@ -34,7 +34,7 @@ internal static partial class ManifestCodec
 
     private static Keyspace Encode(KeyspaceDescriptor keyspace) => new(
         keyspace.Name, keyspace.Family, keyspace.Partitioning, keyspace.Partitions, keyspace.SplitKeys, keyspace.ReplicationFactor, keyspace.HasDefaultReplicationFactor,
-        keyspace.Retention, keyspace.Conflict, keyspace.Sloppy, keyspace.DefaultIsolation, keyspace.CreatedAt.ToString());
+        keyspace.Retention, keyspace.Conflict, keyspace.Sloppy, keyspace.DefaultIsolation, keyspace.CreatedAt.ToString(), keyspace.RestoredTo.ToString());
 
     private static KeyspaceDescriptor Decode(Keyspace keyspace) => new()
     {
@@ -50,6 +50,7 @@ internal static partial class ManifestCodec
         Sloppy = keyspace.Sloppy,
         DefaultIsolation = keyspace.DefaultIsolation,
         CreatedAt = Parse(keyspace.CreatedAt),
+        RestoredTo = Parse(keyspace.RestoredTo),
     };
 
     private static Timestamp Parse(string text) => Timestamp.TryParse(text, out var timestamp) && timestamp.Milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
@@ -62,7 +63,7 @@ internal static partial class ManifestCodec
 
     private sealed record Keyspace(
         string Name, KeyspaceFamily Family, KeyspacePartitioning Partitioning, int Partitions, IReadOnlyList<byte[]> SplitKeys, int ReplicationFactor, bool HasDefaultReplicationFactor,
-        TimeSpan Retention, ConflictPolicy Conflict, bool Sloppy, IsolationLevel DefaultIsolation, string CreatedAt);
+        TimeSpan Retention, ConflictPolicy Conflict, bool Sloppy, IsolationLevel DefaultIsolation, string CreatedAt, string RestoredTo);
 
     [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
         RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]

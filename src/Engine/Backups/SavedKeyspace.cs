@@ -36,4 +36,26 @@ public sealed class SavedKeyspace
     /// <exception cref="InvalidDataException">A file is damaged.</exception>
     public IEnumerable<IReadOnlyList<MvccRow>> ReadBlocks() =>
         Enumerable.Reverse(_parts).SelectMany(saved => saved.File.ReadBlocks(saved.Part)).Select(block => VersionBlock.Decode(block));
+
+    /// <summary>Reads each key's value at <paramref name="floor"/>, and its later versions up to <paramref name="at"/>. For strong keyspaces. A block may be empty.</summary>
+    /// <exception cref="InvalidDataException">A file is damaged.</exception>
+    public IEnumerable<IReadOnlyList<MvccRow>> ReadBetween(Timestamp floor, Timestamp at)
+    {
+        // Parts and versions come newest first, so a key's first version at or below the floor hides all others. The full part comes last: its keys need no entry.
+        var settled = new HashSet<ReadOnlyMemory<byte>>(KeyComparer.Instance);
+        ReadOnlyMemory<byte> last = default;
+        foreach (var (file, part) in _parts)
+        {
+            foreach (var block in file.ReadBlocks(part))
+                yield return [.. VersionBlock.Decode(block).Where(row => row.Version.Timestamp > floor ? row.Version.Timestamp <= at : Settles(row.Key, part) && row.Version.IsLiveAt(floor))];
+        }
+
+        bool Settles(ReadOnlyMemory<byte> key, BackupPart part)
+        {
+            if (key.Span.SequenceEqual(last.Span))
+                return false;
+            last = key.ToArray();
+            return part.IsIncremental ? settled.Add(last) : !settled.Contains(last);
+        }
+    }
 }

@@ -4,6 +4,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
@@ -25,13 +26,18 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
 
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
-    public static void RequireRoom(MetaSnapshot snapshot)
+    public static void RequireRoom(MetaSnapshot snapshot, BackupJobKind kind)
     {
-        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsBackups) is { } older)
-            throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {older.Name} runs an earlier version, which can neither back up nor restore; upgrade it first");
+        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes.
+        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsBackups && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))) is { } older)
+            throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {older.Name} runs an earlier version, which can neither back up nor restore; upgrade it, or decommission it");
         if (snapshot.RunningJob is { Job: var running })
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; wait for it, or cancel it");
     }
+
+    /// <summary>The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.</summary>
+    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) => new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }
+        .Where(keyspace => snapshot.FindActive(keyspace.Name) is null && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name)));
 
     /// <summary>Returns the job that the same request began before; null if it began none.</summary>
     public async Task<BegunJob?> FindRepeatedAsync(IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
@@ -53,7 +59,7 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
         {
             if (snapshot.FindJob(job.Id) is not null)
                 return null;
-            RequireRoom(snapshot);
+            RequireRoom(snapshot, job.Kind);
             return snapshot.BackupJobs.OrderByDescending(old => old.Job.StartedAt).Skip(MaxEnded)
                 .Select(old => MetaChange.Delete(MetaRows.BackupJobKey(old.Job.Id)))
                 .Append(Put(new(job, silo.SiloAddress.ToParsableString(), time.GetUtcNow())));
@@ -94,7 +100,13 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
 
         if (snapshot.Abandoned.Count > 0)
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)), cancellationToken);
+        else if (snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any())
+            await meta.TryChangeAsync(snapshot, snapshot.Catalog, [Put(failed with { AreDefaultsBack = true })], cancellationToken);
     }
+
+    /// <summary>Only a restore of everything has keyspaces of the system.</summary>
+    private static bool OwesDefaults(BackupJobRow row) =>
+        row is { AreDefaultsBack: false, Job: { Kind: BackupJobKind.Restore, State: BackupJobState.Failed } } && row.Job.Keyspaces.Any(SystemKeyspaces.IsBackedUp);
 
     private async Task<BegunJob> RepeatedAsync(ReadOnlyMemory<byte> id, CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).FindJob(Encoding.UTF8.GetString(id.Span)) is { } job

@@ -32,7 +32,7 @@ internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapsh
                 writer.Finish(new(id, snapshot.Catalog.DatabaseId, at, snapshot.Catalog.NextRangeId, previous is null ? null : new(request.Since!, previous.Id), parts));
             }
 
-            await run.ContinueAsync();
+            await run.ConfirmAsync();
             directory.Publish(id, run.Job.Backup);
         }
         finally

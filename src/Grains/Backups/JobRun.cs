@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>A job on the node that runs it: its pace, its progress, and its retries. One caller at a time.</summary>
-internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, long bytesPerSecond, TimeProvider time, CancellationToken stopping)
+internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, MetaRequests requests, long bytesPerSecond, TimeProvider time, CancellationToken stopping)
 {
     /// <summary>Each report makes all nodes read the meta range.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
@@ -52,13 +52,44 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, lon
     /// <summary>Runs a step that may be repeated, until it succeeds or fails for good.</summary>
     public async Task<T> RetryAsync<T>(Func<Task<T>> step)
     {
+        T result = default!;
+        await RetryAsync(async () => { result = await step(); });
+        return result;
+    }
+
+    /// <inheritdoc cref="RetryAsync{T}"/>
+    public Task RetryAsync(Func<Task> step) => RepeatAsync(async () =>
+    {
+        await ContinueAsync();
+        await step();
+    });
+
+    /// <summary>Like <see cref="ContinueAsync"/>, but with a fresh view. This node's view may lack the job, or a cancellation at another node.</summary>
+    public async Task ConfirmAsync()
+    {
+        await RepeatAsync(() => requests.RefreshAsync(stopping));
+        await ContinueAsync();
+    }
+
+    /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
+    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
+
+    /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
+    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
+
+    /// <summary>Ends the job as failed, unless it has ended.</summary>
+    public Task FailAsync(string error) => RepeatAsync(() => jobs.FailAsync(job.Id, error, stopping));
+
+    /// <summary>Does not ask whether the job still runs, because an attempt without an answer may have ended it.</summary>
+    private async Task RepeatAsync(Func<Task> step)
+    {
         var budget = new TimeBudget(time, Patience);
         while (true)
         {
-            await ContinueAsync();
             try
             {
-                return await step();
+                await step();
+                return;
             }
             catch (GrainDbException exception) when (exception.Failure is { Retryable: true } or { Outcome: Outcome.Unknown } && !budget.IsOver)
             {
@@ -66,17 +97,4 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, lon
             }
         }
     }
-
-    /// <inheritdoc cref="RetryAsync{T}"/>
-    public Task RetryAsync(Func<Task> step) => RetryAsync(async () =>
-    {
-        await step();
-        return true;
-    });
-
-    /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
-    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
-
-    /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
-    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.FinishAsync(job, _bytes, rows, stopping);
 }

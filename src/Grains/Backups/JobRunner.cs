@@ -21,7 +21,7 @@ internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache met
         var stopping = await _started.Task;
         var begun = await jobs.BeginAsync(job, nextRangeId, idempotency, stopping);
         if (!begun.IsRepeated)
-            Task.Run(() => CarryOutAsync(new(job, jobs, meta, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
+            Task.Run(() => CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
         return begun;
     }
 
@@ -35,7 +35,7 @@ internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache met
     {
         try
         {
-            await requests.RefreshAsync(run.Stopping); // the steps take a view without the job for its end
+            await run.ConfirmAsync(); // the steps take a view without the job for its end
             await steps(run);
         }
         catch (Exception exception) when (!run.Stopping.IsCancellationRequested)
@@ -44,7 +44,7 @@ internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache met
             BackupLog.Failed(logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
 
             // If this write fails too, the job ends by its silence.
-            await jobs.FailAsync(run.Job.Id, isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it", run.Stopping);
+            await run.FailAsync(isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it");
         }
     }
 }

@@ -13,7 +13,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>Reads and writes the content of whole keyspaces for a job. Each page is routed anew by its key, so ranges may split, move and change leaders meanwhile.</summary>
-internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, EventualPartitions partitions, EventualTransport transport)
+internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, EventualPartitions partitions, EventualTransport transport, TimeProvider time)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
@@ -95,9 +95,9 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after)
     {
         var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
-        var answers = await Task.WhenAll(configuration.All.Select(async replica =>
-            (replica.Id, Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after)) ?? StatesPage.Refused)));
-        return PartitionPages.IsQuorum(configuration, id => answers.Any(answer => answer.Id == id && answer.Page.Counts))
+        var requests = configuration.All.Select(async replica =>
+            (replica.Id, Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after)) ?? StatesPage.Refused));
+        return await QuorumAnswers.CollectAsync(requests, some => PartitionPages.IsQuorum(configuration, id => some.Any(answer => answer.Id == id && answer.Page.Counts)), time) is { } answers
             ? [.. answers.Select(answer => answer.Page)]
             : throw NoQuorum(range);
     }
@@ -105,8 +105,8 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     /// <summary>The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by comparison once the keyspace serves.</summary>
     private async Task MergeAsync(RangeDescriptor range, KeyState[] states)
     {
-        var answers = await Task.WhenAll(range.Replicas.Select(replica => transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states))));
-        if (answers.Count(answer => answer?.Outcome == EventualOutcome.Done) < EventualLevel.Quorum.Needed(answers.Length))
+        var requests = range.Replicas.Select(replica => transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states))).ToArray();
+        if (await QuorumAnswers.CollectAsync(requests, some => some.Count(answer => answer?.Outcome == EventualOutcome.Done) >= EventualLevel.Quorum.Needed(requests.Length), time) is null)
             throw NoQuorum(range);
     }
 

@@ -31,7 +31,7 @@ internal sealed class NodeBackups(
         if (Directory.Contains(name))
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"backup '{name}' exists, and backups are never overwritten; choose another name");
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot);
+        BackupJobs.RequireRoom(snapshot, BackupJobKind.Backup);
         if (previous is not null && (previous.Database != snapshot.Catalog.DatabaseId || previous.Timestamp >= at))
             throw BackupFailures.Invalid($"since: '{request.Since}' is no earlier backup of this database; take a full backup");
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
@@ -45,8 +45,8 @@ internal sealed class NodeBackups(
             return repeated;
         var chain = ReadFiles(() => OpenChain("from", request.From));
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot);
-        if (!snapshot.Catalog.HadCache || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null))
+        BackupJobs.RequireRoom(snapshot, BackupJobKind.Restore);
+        if (!snapshot.Catalog.HadCache || BackupJobs.MissingDefaults(snapshot).Any() || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null))
             throw BackupFailures.Of(ErrorCode.Unavailable, "the database is creating its own keyspaces; try again in a moment");
         var plan = ReadFiles(() => RestorePlan.Of(request, chain, snapshot, snapshot.Rings.GetValueOrDefault(node.Region)?.Nodes.Count ?? 0));
         var manifest = chain[0].Manifest;

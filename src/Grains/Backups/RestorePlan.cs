@@ -27,7 +27,8 @@ internal sealed record RestorePlan(
         if (request.At.Milliseconds > newest.Milliseconds)
             throw BackupFailures.Invalid($"at is after the backup, which was taken at {Show(newest)}");
         var at = request.At.IsZero || request.At > newest ? newest : request.At;
-        var keyspaces = Choose(request, SavedKeyspace.At(chain, at).Where(saved => saved.Part.Keyspace.CreatedAt <= at).ToList(), at);
+        RefuseDeleted(request, chain, at);
+        var keyspaces = Choose(request, Existing(request, SavedKeyspace.At(chain, at), at), at);
         if (keyspaces.Select(saved => saved.Part).Where(part => NeedsHistory(part.Keyspace)).MaxBy(part => part.HistoryFrom) is { } shortest && shortest.HistoryFrom > at)
         {
             var detail = $"the backup lacks keyspace '{shortest.Keyspace.Name}' at {Show(at)}; the next moment that it has is {Show(shortest.HistoryFrom)}";
@@ -49,6 +50,27 @@ internal sealed record RestorePlan(
 
     public static GrainDbException InTheWay(KeyspaceMap map, string why) => BackupFailures.Of(
         ErrorCode.KeyspaceExists, $"keyspace '{map.Keyspace.Name}' {why}, and a restore overwrites nothing; restore one keyspace under a new name, or all into a new cluster");
+
+    /// <summary>No backup has the last changes of a keyspace that was deleted between two backups, or the time of its deletion.</summary>
+    private static void RefuseDeleted(RestoreRequest request, IReadOnlyList<BackupFile> chain, Timestamp at)
+    {
+        var next = chain.Last(file => file.Manifest.Timestamp >= at).Manifest;
+        if (next.Timestamp == at || chain.FirstOrDefault(file => file.Manifest.Timestamp < at) is not { } previous)
+            return;
+        var known = next.Parts.Where(part => part.Keyspace.CreatedAt <= at).Select(part => part.Keyspace.Name);
+        if (previous.Manifest.Parts.Select(part => part.Keyspace.Name).Except(known).FirstOrDefault(name => request.Keyspace is null || name == request.Keyspace) is { } deleted)
+        {
+            throw BackupFailures.Invalid($"keyspace '{deleted}' may have existed at {Show(at)}, but was deleted before the next backup; "
+                + $"restore it, or everything, from backup '{next.Since!.Name}' without at. The other keyspaces can be restored to this moment one by one");
+        }
+    }
+
+    /// <summary>A restored keyspace has history from before its creation. That belongs to everything only if the whole database was restored later.</summary>
+    private static List<SavedKeyspace> Existing(RestoreRequest request, IReadOnlyList<SavedKeyspace> all, Timestamp at)
+    {
+        var takesRestored = request.Keyspace is not null || all.Any(saved => saved.Part.Keyspace.IsSystem && at <= saved.Part.Keyspace.RestoredTo);
+        return [.. all.Where(saved => saved.Part.Keyspace.CreatedAt <= at || (takesRestored && at <= saved.Part.Keyspace.RestoredTo))];
+    }
 
     private static List<SavedKeyspace> Choose(RestoreRequest request, List<SavedKeyspace> all, Timestamp at)
     {

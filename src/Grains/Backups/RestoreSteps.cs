@@ -1,11 +1,11 @@
 using GrainDb.Engine.Backups;
-using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
@@ -22,6 +22,7 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
         foreach (var _ in plan.Chain.SelectMany(file => file.ReadBlocks()))
             await run.ContinueAsync();
         await MakeRoomAsync(run, plan.Replaced);
+        var before = meta.Current!;
         var filled = new List<KeyspaceMap>();
         foreach (var (saved, target) in plan.Keyspaces)
         {
@@ -30,7 +31,16 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
             filled.Add(map);
         }
 
-        await run.FinishAsync(snapshot => InState(snapshot, filled, KeyspaceState.Active));
+        await run.FinishAsync(snapshot => InState(snapshot, filled, KeyspaceState.Active).Concat(PlaceAgain(before, snapshot, filled)));
+    }
+
+    /// <summary>The balancer skips hidden keyspaces, and plans once for each change of the nodes. An empty basis makes it plan again.</summary>
+    internal static IEnumerable<MetaChange> PlaceAgain(MetaSnapshot before, MetaSnapshot now, IEnumerable<KeyspaceMap> filled)
+    {
+        var isStale = before.Catalog.RingVersion != now.Catalog.RingVersion
+            || PlacementPlanner.BasisOf(before.Nodes, before.Lost) != PlacementPlanner.BasisOf(now.Nodes, now.Lost)
+            || filled.SelectMany(map => map.Ranges).SelectMany(range => range.Nodes).Any(now.IsGone);
+        return isStale && now.Balancer is { } balancer ? [MetaChange.Put(MetaRows.BalancerKey, balancer with { Basis = "" })] : [];
     }
 
     private static IEnumerable<MetaChange> InState(MetaSnapshot snapshot, IEnumerable<KeyspaceMap> maps, KeyspaceState state) =>
@@ -43,21 +53,21 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
         foreach (var map in replaced)
         {
             var now = await PresentSnapshot.SettleAsync(context, run.Stopping);
-            await foreach (var page in transfer.ReadAsync(run, map, now, now, changesOnly: false))
+            await foreach (var page in transfer.ReadAsync(run, map, Timestamp.Zero, now, changesOnly: false))
             {
-                if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row, now)))
-                    throw RestorePlan.InTheWay(map, "has keys");
+                if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
+                    throw RestorePlan.InTheWay(map, "has keys or their history");
             }
         }
 
-        await run.ChangeAsync(snapshot => InState(snapshot, replaced, KeyspaceState.Deleting));
+        // An attempt without an answer may have hidden them already.
+        await run.RetryAsync(() => run.ChangeAsync(snapshot => InState(snapshot, replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null), KeyspaceState.Deleting)));
         foreach (var map in replaced)
             await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
     }
 
-    private bool IsData(KeyspaceDescriptor keyspace, MvccRow row, Timestamp now) => keyspace.Family == KeyspaceFamily.Eventual
-        ? DottedSetCodec.Decode(row.Version.Value).Siblings.Any(sibling => sibling.IsVisibleAt(now))
-        : keyspace.Name != SystemKeyspaces.Sagas || !builtIn.Any(definition => row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version)));
+    private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>
+        keyspace.Name != SystemKeyspaces.Sagas || !builtIn.Any(definition => row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version)));
 
     private async Task<KeyspaceMap> CreateAsync(JobRun run, KeyspaceDescriptor target, IReadOnlyList<byte[]> starts)
     {
@@ -74,7 +84,9 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
 
     private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, Timestamp at)
     {
-        var blocks = saved.ReadBlocks();
+        // A chain has all versions since its full backup, which may be far more than the cluster ever held in memory.
+        var floor = Timestamp.Later(saved.Part.HistoryFrom, at.Add(-map.Keyspace.Retention));
+        var blocks = RestorePlan.NeedsHistory(map.Keyspace) ? saved.ReadBetween(floor, at) : saved.ReadBlocks();
         if (map.Keyspace.Name == SystemKeyspaces.Sagas)
         {
             var sagas = new RestoredSagas(at, context.Clock.Now());
@@ -90,10 +102,10 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
         foreach (var block in blocks)
         {
             await run.ContinueAsync();
-            await transfer.WriteAsync(run, map, RestorePlan.NeedsHistory(map.Keyspace) ? block.Where(row => row.Version.Timestamp <= at) : block);
+            await transfer.WriteAsync(run, map, block);
         }
 
         if (map.Keyspace.Family == KeyspaceFamily.Strong)
-            await transfer.SealAsync(run, map, saved.Part.HistoryFrom);
+            await transfer.SealAsync(run, map, floor);
     }
 }

@@ -6,4 +6,8 @@ namespace GrainDb.Grains.Meta;
 /// <param name="Job">What callers see.</param>
 /// <param name="Silo">The silo that runs it. The job ends with this silo.</param>
 /// <param name="RenewedAt">When the job last reported progress.</param>
-internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset RenewedAt);
+internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset RenewedAt)
+{
+    /// <summary>After a failed restore of everything: whether the keyspaces of the first start exist again. From then on clients may delete them.</summary>
+    public bool AreDefaultsBack { get; init; }
+}

@@ -180,7 +180,7 @@ internal sealed class DatabaseMembership(
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);
 
-        foreach (var later in SystemKeyspaces.Later)
+        foreach (var later in SystemKeyspaces.Later.Concat(BackupJobs.MissingDefaults(snapshot)))
         {
             if (snapshot.FindKeyspace(later.Name) is null && !snapshot.IsBeingRestored(later.Name) && meta.Current is { Catalog.IsFresh: false })
                 await FinishKeyspaceAsync(new KeyspaceRow(later, KeyspaceState.Creating), cancellationToken);

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
@@ -149,12 +150,26 @@ internal sealed class KeyValueStore(
         return calls.RunAsync(
             snapshot => snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
                 : FamilyFailure(map) is { } failure ? new(ScanResult.Failed(failure))
+                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, consistency)
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf) ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
                 : new ScanPlan(map, query, consistency, clock, node.Name).RunAsync(routing),
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
             cancellationToken);
+    }
+
+    /// <summary>
+    /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume keys end with the timestamp of this one's creation.
+    /// </summary>
+    private async ValueTask<ScanResult> ScanRestoredAsync(KeyspaceMap map, ScanQuery query, ReadConsistency consistency)
+    {
+        var mark = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);
+        if (query.ResumeKey is { } resume && !resume.AsSpan().EndsWith(mark))
+            return ScanResult.Failed(EarlierKeyspace(map.Keyspace));
+        var page = await new ScanPlan(map, query with { ResumeKey = query.ResumeKey?[..^mark.Length] }, consistency, clock, node.Name).RunAsync(routing);
+        return page.ResumeKey is { } next ? page with { ResumeKey = [.. next, .. mark] } : page;
     }
 
     private bool TryRoute(string keyspace, ReadOnlyMemory<byte> key, out RangeDescriptor range, out ReadOnlyMemory<byte> routingKey, out RangeLeader leader)

@@ -1,4 +1,7 @@
+using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
@@ -46,8 +49,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         var (before, deleted) = ((await Cluster.GetAsync(0, "shop", "z")).ReadTimestamp, Timestamp.Zero);
         var full = await _nodes.WhileHeldAsync(new("full"), async _ =>
         {
-            var delete = new KeyWrite("z"u8.ToArray(), WriteKind.Delete, default, "", default, null);
-            deleted = (await Cluster.Keys(0).WriteAsync("shop", delete, new WriteOptions(WriteLevel.Quorum, null), GrainDbCluster.Timeout, Cancellation)).Version;
+            deleted = await DeleteAsync("shop", "z");
             await Cluster.ClockAsync(TimeSpan.FromSeconds(130));
             await range.CollectGarbageAsync();
         });
@@ -98,10 +100,81 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         var restore = await BeginEndlessAsync(new("a"), "shop");
         await _nodes.Backups.CancelAsync(restore.Id, Cancellation);
 
-        await Cluster.UntilAsync(() => Task.FromResult(Meta.KeyspaceRows.All(row => row.Keyspace.IsSystem) && SystemKeyspaces.Later.All(own => Meta.FindActive(own.Name) is not null)));
+        await Cluster.UntilAsync(() => Task.FromResult(Meta.FindKeyspace("shop") is null && SystemKeyspaces.Later.All(own => Meta.FindActive(own.Name) is not null)));
+        await Cluster.UntilAsync(() => Task.FromResult(Meta.BackupJobs.Any(row => row.AreDefaultsBack)));
+        Assert.False(await HasAsync("default", "a"));
+        Assert.NotNull(Meta.FindActive("cache"));
         await Cluster.UntilAsync(async () => (await Cluster.Service<SagaDefinitions>(0).FindNewestAsync(ProcessOrder.DefinitionName, GrainDbCluster.Timeout, Cancellation)).Failure is null);
         await _nodes.RestoreAsync(new("a"));
         Assert.True(await HasAsync("shop", "z"));
+    }
+
+    [Fact]
+    public async Task A_chain_restores_only_the_history_of_the_retention()
+    {
+        await Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "log" }, Cancellation);
+        var kept = await PutAsync("kept");
+        await PutAsync("changed");
+        await PutAsync("deleted");
+        await _nodes.BackUpAsync(new("full"));
+        await PutAsync("changed");
+        var atFloor = await PutAsync("changed");
+        var floor = await DeleteAsync("log", "deleted");
+        await Cluster.ClockAsync(TimeSpan.FromSeconds(130));
+        var at = await PutAsync("changed");
+        await PutAsync("changed");
+        await _nodes.BackUpAsync(new("next", Since: "full"));
+
+        var directory = new BackupDirectory(Cluster.Service<IWalFileSystem>(0), _backups.Path);
+        var saved = SavedKeyspace.At(directory.ChainOf(directory.Open("next")), at).Single(one => one.Part.Keyspace.Name == "log");
+        Assert.Equal([at, atFloor, kept], saved.ReadBetween(floor, at).SelectMany(block => block).Select(row => row.Version.Timestamp));
+        await _nodes.RestoreAsync(new("next", Keyspace: "shop", As: "copy"));
+        Assert.True(await HasAsync("copy", "z"));
+        Assert.Equal(ErrorCode.SnapshotTooOld, (await Cluster.GetAsync(0, "copy", "z", floor)).Failure?.Code);
+
+        async Task<Timestamp> PutAsync(string key) => (await Cluster.PutAsync(0, "log", key, "v")).Version;
+    }
+
+    [Fact]
+    public async Task A_restore_of_everything_neither_omits_a_deleted_keyspace_nor_replaces_history()
+    {
+        await _nodes.BackUpAsync(new("full"));
+        var at = (await Cluster.PutAsync(0, "default", "k", "v")).Version;
+        await DeleteAsync("default", "k");
+        await Cluster.Keyspaces(0).DeleteAsync("shop", Cancellation);
+        await _nodes.BackUpAsync(new("next", Since: "full"));
+
+        Assert.Matches("'shop'.*'full'", (await Assert.ThrowsAsync<GrainDbException>(() => _nodes.BeginAsync(new RestoreRequest("next", at)))).Message);
+        Assert.Matches("'default' has keys", await _nodes.ErrorOfAsync(await _nodes.BeginAsync(new RestoreRequest("next"))));
+        Assert.True((await Cluster.GetAsync(0, "default", "k", at)).Found);
+    }
+
+    [Fact]
+    public async Task Restored_history_continues_only_its_own_scans_and_can_be_restored_again()
+    {
+        await Cluster.PutAsync(0, "default", "b", "v");
+        var at = (await Cluster.PutAsync(0, "default", "c", "v")).Version;
+        var old = await ScanAsync(null);
+        await Cluster.PutAsync(0, "default", "d", "v");
+        await _nodes.BackUpAsync(new("first"));
+        await Cluster.Keyspaces(0).DeleteAsync("shop", Cancellation);
+        await _nodes.RestoreAsync(new("first", Keyspace: "default", As: "shop"));
+
+        Assert.Equal(ErrorCode.SnapshotTooOld, (await ScanAsync(old.ResumeKey)).Failure?.Code);
+        Assert.Equal("c"u8.ToArray(), Assert.Single((await ScanAsync((await ScanAsync(null)).ResumeKey)).Items).Key.ToArray());
+
+        await _nodes.BackUpAsync(new("second"));
+        await _nodes.RestoreAsync(new("second", at, "shop", "again"));
+        Assert.Equal((true, false), (await HasAsync("again", "c"), await HasAsync("again", "d")));
+
+        ValueTask<ScanResult> ScanAsync(byte[]? resume) =>
+            Cluster.Keys(0).ScanAsync("shop", new(default, null, at, Limit: 1, Reverse: false, KeysOnly: true, resume), ReadConsistency.Linearizable, GrainDbCluster.Timeout, Cancellation);
+    }
+
+    private async Task<Timestamp> DeleteAsync(string keyspace, string key)
+    {
+        var delete = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", default, null);
+        return (await Cluster.Keys(0).WriteAsync(keyspace, delete, new WriteOptions(WriteLevel.Quorum, null), GrainDbCluster.Timeout, Cancellation)).Version;
     }
 
     /// <summary>Begins a restore that stands still after its first block, and checks that clients can neither see nor take its keyspace.</summary>
@@ -111,6 +184,10 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         var job = await _nodes.BeginAsync(request);
         await Cluster.UntilAsync(() => Task.FromResult(Meta.FindKeyspace(keyspace) is { State: not KeyspaceState.Creating }));
         _nodes.Options.BackupBytesPerSecond = usual;
+        var range = Meta.FindKeyspace(keyspace)!.Ranges[0];
+        Assert.True(Timestamp.TryParse(job.Timestamp, out var at));
+        var imported = new RangeExport([], Timestamp.Max, Timestamp.Zero, at, ChangesOnly: false, range.Generation);
+        await Cluster.UntilAsync(async () => !(await Cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Id.Value).ExportAsync(imported)).Versions.IsEmpty);
         Assert.Equal(ErrorCode.KeyspaceNotFound, (await Cluster.GetAsync(0, keyspace, "a")).Failure?.Code);
         await AssertRefusedAsync(ErrorCode.Unavailable, () => Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = keyspace }, Cancellation));
         return job;

@@ -69,15 +69,20 @@ public sealed class RestoredMomentsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_cluster_gets_everything_of_a_moment_and_its_sagas_rest()
+    public async Task A_new_larger_cluster_gets_everything_of_a_moment_and_its_sagas_rest()
     {
         var version = await BackUpWithSagasAsync();
-        await using var nodes = await BackupCluster.StartAsync(1, _backups);
+        await using var nodes = await BackupCluster.StartAsync(3, _backups);
         var (cluster, sagas) = (nodes.Cluster, new SagaClient(nodes.Cluster));
 
         await nodes.RestoreAsync(new("all", version));
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(node => cluster.Keyspaces(node).ListAsync(Cancellation))); // refreshes their views
 
         Assert.Equal([(version, "then")], await HistoryAsync(cluster, "default", "k"));
+        Assert.Equal(3, (await cluster.Keyspaces(0).GetAsync("default", Cancellation))!.ReplicationFactor);
+        var written = (await cluster.PutAsync(0, "default", "k", "anew")).Version;
+        Assert.True(written > version);
+        Assert.Equal([(written, "anew"), (version, "then")], await HistoryAsync(cluster, "default", "k"));
         Assert.Equal(["a", "b"], (await new EventualClient(cluster, "carts").ValuesAsync(0, "ada")).Order(StringComparer.Ordinal));
         var feed = await cluster.Service<IChangeFeed>(0).OpenAsync(new("default", default, new(version, 0, 0), IsConnected: false), GrainDbCluster.Timeout, Cancellation);
         Assert.Equal(ErrorCode.CursorCompacted, feed.Failure?.Code);

@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
@@ -27,15 +28,33 @@ public sealed class NodeFormatsTests
     {
         Assert.True(View(Today).MayMove);
         Assert.False(View(Today, Earlier).MayMove);
-        Assert.True(MetaSnapshot.FromRows([.. RowsOf(Today, Earlier), Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = ["n2"] }))]).MayMove);
+        Assert.True(WithLost("n2").MayMove);
     }
 
     [Fact]
     public void No_backup_or_restore_begins_beside_an_earlier_node()
     {
-        BackupJobs.RequireRoom(View(Today));
-        Assert.Contains("node n2 runs an earlier version", Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier))).Message, StringComparison.Ordinal);
+        BackupJobs.RequireRoom(View(Today), BackupJobKind.Restore);
+        Assert.Contains("node n2 runs an earlier version", Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier), BackupJobKind.Backup)).Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_lost_earlier_node_blocks_only_restores()
+    {
+        BackupJobs.RequireRoom(WithLost("n2"), BackupJobKind.Backup);
+        Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(WithLost("n2"), BackupJobKind.Restore));
+    }
+
+    [Fact]
+    public void A_node_that_is_lost_during_a_restore_makes_the_balancer_plan_again()
+    {
+        Assert.Empty(RestoreSteps.PlaceAgain(WithLost(), WithLost(), []));
+        var row = MetaRows.Decode<BalancerRow>(Assert.Single(RestoreSteps.PlaceAgain(WithLost(), WithLost("n2"), [])).Row!);
+        Assert.Equal(("", "n2"), (row.Basis, Assert.Single(row.Lost!)));
+    }
+
+    private static MetaSnapshot WithLost(params string[] lost) =>
+        MetaSnapshot.FromRows([.. RowsOf(Today, Earlier), Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("planned", IsOff: false) { Lost = lost }))]);
 
     private static MetaSnapshot View(params string[] nodes) => MetaSnapshot.FromRows(RowsOf(nodes));
 
