@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
+using GrainDb.Api.Backups;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Crdts;
@@ -20,6 +21,7 @@ using GrainDb.Api.Telemetry;
 using GrainDb.Api.Topology;
 using GrainDb.Api.Transactions;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -99,6 +101,8 @@ public static class GrainDbApi
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<NodeState>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationKind>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationState>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobKind>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobState>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaRole>(JsonNamingPolicy.CamelCase));
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaState>(JsonNamingPolicy.CamelCase));
         });
@@ -163,6 +167,8 @@ public static class GrainDbApi
             routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
         if (services.GetService<IApiKeyStore>() is { } keys)
             routes.MapAccess(new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()), new AuditApi(services.GetRequiredService<IAuditLog>()));
+        if (services.GetService<IBackups>() is { } backups)
+            routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();
         app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using GrainDb.Cli.Access;
+using GrainDb.Cli.Backups;
 using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
@@ -66,6 +67,8 @@ public static class Verbs
         new PlanVerb(),
         new DrainVerb(),
         new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list") { new CreateKeyVerb(), new ListKeysVerb(), new RevokeKeyVerb(), new AuditVerb() },
+        new BackupVerb(),
+        new RestoreVerb(),
     ];
 
     private static void Bind(Command command, CommonOptions common, Shell shell)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -25,7 +26,7 @@ internal sealed class NodeHttp : IAsyncDisposable
     [
         typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
         typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
-        typeof(IApiKeyStore), typeof(IAuditLog),
+        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups),
     ];
 
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();

@@ -3,7 +3,9 @@ using System.Text;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
@@ -26,6 +28,9 @@ internal sealed class MetaSnapshot
         KeyspaceRows = keyspaces;
         Nodes = nodes;
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
+        BackupJobs = rows.BackupJobs;
+        RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
+        Abandoned = [.. keyspaces.Where(row => row.State == KeyspaceState.Restoring && !IsBeingRestored(row.Keyspace.Name)).Select(row => row.Keyspace)];
         Operations = rows.Operations;
         Plans = rows.Plans;
         Balancer = rows.Balancer;
@@ -59,6 +64,8 @@ internal sealed class MetaSnapshot
 
         public List<SplitRow> Splits { get; } = [];
 
+        public List<BackupJobRow> BackupJobs { get; } = [];
+
         public List<OperationRow> Operations { get; } = [];
 
         public List<PlanRow> Plans { get; } = [];
@@ -81,6 +88,15 @@ internal sealed class MetaSnapshot
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
+
+    /// <summary>The backup or restore that runs, and the last that ended.</summary>
+    public IReadOnlyList<BackupJobRow> BackupJobs { get; }
+
+    /// <summary>The backup or restore that runs; null if none does.</summary>
+    public BackupJobRow? RunningJob { get; }
+
+    /// <summary>Hidden keyspaces whose restore has failed.</summary>
+    public IReadOnlyList<KeyspaceDescriptor> Abandoned { get; }
 
     /// <summary>Plans that can be carried out.</summary>
     public IReadOnlyList<PlanRow> Plans { get; }
@@ -123,6 +139,11 @@ internal sealed class MetaSnapshot
 
     /// <summary>Where the range should be; null when it is there and has left nothing behind.</summary>
     public MoveRow? FindMove(RangeId range) => _moves.GetValueOrDefault(range);
+
+    public BackupJob? FindJob(string id) => BackupJobs.FirstOrDefault(row => row.Job.Id == id)?.Job;
+
+    /// <summary>Whether a running restore creates a keyspace of this name.</summary>
+    public bool IsBeingRestored(string keyspace) => RunningJob?.Job is { Kind: BackupJobKind.Restore } job && job.Keyspaces.Contains(keyspace);
 
     public NodeRow? FindNode(string name) => Nodes.FirstOrDefault(node => node.Name == name);
 
@@ -175,6 +196,9 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.SplitPrefix:
                     known.Splits.Add(MetaRows.Decode<SplitRow>(row.Value));
+                    break;
+                case MetaRows.BackupJobPrefix:
+                    known.BackupJobs.Add(MetaRows.Decode<BackupJobRow>(row.Value));
                     break;
                 case MetaRows.OperationPrefix:
                     known.Operations.Add(MetaRows.Decode<OperationRow>(row.Value));

@@ -1,0 +1,111 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Records;
+using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>
+/// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden keyspaces and fills them; (4) shows all
+/// of them and ends the job, in one write. After a crash before (4), <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
+/// </summary>
+internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog catalog, MetaCache meta, CoordinatorContext context, IEnumerable<SagaDefinition> builtIn)
+{
+    public async Task RunAsync(JobRun run, RestorePlan plan)
+    {
+        foreach (var _ in plan.Chain.SelectMany(file => file.ReadBlocks()))
+            await run.ContinueAsync();
+        await MakeRoomAsync(run, plan.Replaced);
+        var before = meta.Current!;
+        var filled = new List<KeyspaceMap>();
+        foreach (var (saved, target) in plan.Keyspaces)
+        {
+            var map = await CreateAsync(run, target, saved.Part.Starts);
+            await FillAsync(run, map, saved, plan.At);
+            filled.Add(map);
+        }
+
+        await run.FinishAsync(snapshot => InState(snapshot, filled, KeyspaceState.Active).Concat(PlaceAgain(before, snapshot, filled)));
+    }
+
+    /// <summary>The balancer skips hidden keyspaces, and plans once for each change of the nodes. An empty basis makes it plan again.</summary>
+    internal static IEnumerable<MetaChange> PlaceAgain(MetaSnapshot before, MetaSnapshot now, IEnumerable<KeyspaceMap> filled)
+    {
+        var isStale = before.Catalog.RingVersion != now.Catalog.RingVersion
+            || PlacementPlanner.BasisOf(before.Nodes, before.Lost) != PlacementPlanner.BasisOf(now.Nodes, now.Lost)
+            || filled.SelectMany(map => map.Ranges).SelectMany(range => range.Nodes).Any(now.IsGone);
+        return isStale && now.Balancer is { } balancer ? [MetaChange.Put(MetaRows.BalancerKey, balancer with { Basis = "" })] : [];
+    }
+
+    private static IEnumerable<MetaChange> InState(MetaSnapshot snapshot, IEnumerable<KeyspaceMap> maps, KeyspaceState state) =>
+        maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));
+
+    private async Task MakeRoomAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
+    {
+        if (replaced.Count == 0)
+            return;
+        foreach (var map in replaced)
+        {
+            var now = await PresentSnapshot.SettleAsync(context, run.Stopping);
+            await foreach (var page in transfer.ReadAsync(run, map, Timestamp.Zero, now, changesOnly: false))
+            {
+                if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
+                    throw RestorePlan.InTheWay(map, "has keys or their history");
+            }
+        }
+
+        // An attempt without an answer may have hidden them already.
+        await run.RetryAsync(() => run.ChangeAsync(snapshot => InState(snapshot, replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null), KeyspaceState.Deleting)));
+        foreach (var map in replaced)
+            await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
+    }
+
+    private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>
+        keyspace.Name != SystemKeyspaces.Sagas || !builtIn.Any(definition => row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version)));
+
+    private async Task<KeyspaceMap> CreateAsync(JobRun run, KeyspaceDescriptor target, IReadOnlyList<byte[]> starts)
+    {
+        // One write creates all ranges. Of more than it can hold, neighbours become one range, which splits again later.
+        byte[][] kept = [.. starts.Chunk(((starts.Count - 1) / KeyspaceLimits.MaxPartitions) + 1).Select(neighbours => neighbours[0])];
+        await run.RetryAsync(() => catalog.CreateHiddenAsync(target, kept, run.Stopping));
+
+        // Only a view in which this job runs proves that the keyspace is not that of a later job.
+        var snapshot = meta.Current!;
+        return snapshot.RunningJob?.Job.Id == run.Job.Id && snapshot.FindKeyspace(target.Name) is { State: KeyspaceState.Restoring } map
+            ? map
+            : throw BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{target.Name}' was created or deleted meanwhile, or the job has ended");
+    }
+
+    private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, Timestamp at)
+    {
+        // A chain has all versions since its full backup, which may be far more than the cluster ever held in memory.
+        var floor = Timestamp.Later(saved.Part.HistoryFrom, at.Add(-map.Keyspace.Retention));
+        var blocks = RestorePlan.NeedsHistory(map.Keyspace) ? saved.ReadBetween(floor, at) : saved.ReadBlocks();
+        if (map.Keyspace.Name == SystemKeyspaces.Sagas)
+        {
+            var sagas = new RestoredSagas(at, context.Clock.Now());
+            foreach (var block in saved.ReadBlocks())
+            {
+                sagas.NoteDefinitions(block);
+                await run.ContinueAsync();
+            }
+
+            blocks = sagas.Rewind(blocks);
+        }
+
+        foreach (var block in blocks)
+        {
+            await run.ContinueAsync();
+            await transfer.WriteAsync(run, map, block);
+        }
+
+        if (map.Keyspace.Family == KeyspaceFamily.Strong)
+            await transfer.SealAsync(run, map, floor);
+    }
+}
