@@ -104,9 +104,12 @@ internal sealed class KeyRangeGrain(
     {
         var nodes = descriptor.Nodes.ToList();
         var own = nodes.IndexOf(node.Name);
-        return live.FirstToLead(Enumerable.Range(1, nodes.Count - 1).Select(step => nodes[(own + step) % nodes.Count])) is { } next ? live.Find(next) : null;
+        return live.FirstToLead(nodes.Skip(own + 1).Concat(nodes.Take(own))) is { } next ? live.Find(next) : null;
     }
 
+    /// <summary>
+    /// A grain whose range is on other nodes must migrate. If it only ended, the next caller that has its old place cached would activate it here again.
+    /// </summary>
     private void Leave(SiloAddress? next)
     {
         if (next is null)

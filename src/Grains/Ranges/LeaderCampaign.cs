@@ -21,7 +21,7 @@ internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRa
         {
             var descriptor = meta.Find(range) ?? (await meta.RefreshAsync(CancellationToken.None)).FindRange(range);
             if (descriptor?.On(node.Name) is null)
-                return new() { Failure = Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} has no replica on node {node.Name}") };
+                return new() { Failure = Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} has no replica on node {node.Name}"), Descriptor = descriptor };
             var result = await RunAsync(descriptor, activation);
             if (result.Leader is not null || host.FindOpen(range)?.Replica.Bound is not { } bound || bound.Generation <= descriptor.Generation)
                 return result;
@@ -86,6 +86,6 @@ internal sealed record CampaignResult
     /// <summary>The node that should lead instead; null when none is known.</summary>
     public string? SuggestedLeader { get; init; }
 
-    /// <summary>The range, where it is one of this node's.</summary>
+    /// <summary>The range, if another of its nodes may be able to lead it.</summary>
     public RangeDescriptor? Descriptor { get; init; }
 }
