@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -48,13 +47,6 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     public static GrainDbProcess StartThrough(
         IReadOnlyList<string> launcher, string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
         new(workingDirectory, environment, arguments, launcher);
-
-    public static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     /// <summary>Waits for the end of the process and of its output.</summary>
     public async Task<int> ExitAsync(CancellationToken cancellationToken)

@@ -16,7 +16,7 @@ public sealed class FallbackTests : IAsyncLifetime
     private readonly Network _network = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: false);
 
     public async ValueTask DisposeAsync()
     {
@@ -39,8 +39,8 @@ public sealed class FallbackTests : IAsyncLifetime
             Assert.Equal(["v"], await client.ValuesAsync((i + 1) % 4, $"k{i}", EventualLevel.All));
         }
 
-        _cluster.Crash(3);
-        await _cluster.UntilAsync(() => Task.FromResult(!_cluster.Service<EventualTransport>(0).IsReachable("Silo_3") && !_cluster.Service<EventualTransport>(1).IsReachable("Silo_3")));
+        await _cluster.KillAsync(_cluster.Nodes[3]);
+        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => !_cluster.Service<EventualTransport>(node).IsReachable("Silo_3"))));
         var hinted = 0;
         for (var i = 0; i < Keys; i++)
         {

@@ -25,7 +25,7 @@ public sealed class KilledUnderWritesTests : IDisposable
     public async Task After_kill_9_in_the_middle_of_writes_everything_acknowledged_is_there()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var endpoint = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var endpoint = $"http://127.0.0.1:{TestPorts.Take()}";
         var clients = Enumerable.Range(0, Clients).Select(number => new RecordingClient(_http, endpoint, "default", number)).ToList();
         await using (var server = Start(endpoint))
         {
@@ -50,7 +50,7 @@ public sealed class KilledUnderWritesTests : IDisposable
     public async Task Of_three_processes_one_is_killed_and_comes_back_with_its_ranges()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var endpoints = Enumerable.Range(0, 3).Select(_ => $"http://127.0.0.1:{GrainDbProcess.FreePort()}").ToArray();
+        var endpoints = Enumerable.Range(0, 3).Select(_ => $"http://127.0.0.1:{TestPorts.Take()}").ToArray();
         var nodes = Enumerable.Range(1, 3).Select(node => StartNode(node, endpoints)).ToArray();
         try
         {
@@ -108,8 +108,8 @@ public sealed class KilledUnderWritesTests : IDisposable
         _directory.Path,
         "--node", $"node{node}",
         "--http", endpoints[node - 1],
-        "--silo-port", $"{GrainDbProcess.FreePort()}",
-        "--gateway-port", $"{GrainDbProcess.FreePort()}",
+        "--silo-port", $"{TestPorts.Take()}",
+        "--gateway-port", $"{TestPorts.Take()}",
         "--data", _directory["data"],
         "--membership", $"file:{_directory["cluster"]}",
         "--bootstrap", "node1,node2,node3");

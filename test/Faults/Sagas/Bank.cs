@@ -24,7 +24,7 @@ internal sealed class Bank : IAsyncDisposable
 
     public Bank()
     {
-        var port = GrainDbProcess.FreePort();
+        var port = TestPorts.Take();
         Url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}/calls/");
         _listener.Prefixes.Add(Url);
         _listener.Start();

@@ -53,7 +53,7 @@ public sealed class FullDiskTests
         Assert.SkipWhen(reason is not null, reason ?? "");
         using var directory = new TemporaryDirectory();
         using var disk = SmallDisk.Mount(directory["data"], Megabytes);
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = GrainDbProcess.Start(directory.Path, "--data", disk.Directory, "--http", url);
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellationToken);
 

@@ -15,7 +15,7 @@ public sealed class EmbeddedTests : IDisposable
     public async Task Serves_health_metrics_docs_and_dashboard_and_ends_with_0_on_SIGTERM()
     {
         var cancellation = TestContext.Current.CancellationToken;
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = GrainDbProcess.Start(_directory.Path, "--http", url, "--allowed-hosts", "db.internal");
         Assert.Equal("""{"status":"live"}""", await process.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, cancellation));
         Assert.Equal("""{"status":"started"}""", await process.AnswersAsync($"{url}/health/startup", HttpStatusCode.OK, cancellation));
@@ -66,7 +66,7 @@ public sealed class EmbeddedTests : IDisposable
     public async Task While_it_drains_it_goes_on_serving_and_ends_each_connection_with_its_answer()
     {
         var cancellation = TestContext.Current.CancellationToken;
-        var port = GrainDbProcess.FreePort();
+        var port = TestPorts.Take();
         var url = $"http://127.0.0.1:{port}";
         await using var process = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellation);
@@ -87,7 +87,7 @@ public sealed class EmbeddedTests : IDisposable
     public async Task When_it_is_told_to_stop_whoever_waits_gets_an_answer()
     {
         var cancellation = TestContext.Current.CancellationToken;
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellation);
         using var client = new HttpClient();

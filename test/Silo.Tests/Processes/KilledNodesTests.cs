@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Tests.Processes;
 public sealed class KilledNodesTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
-    private readonly int[] _ports = Enumerable.Range(0, 9).Select(_ => GrainDbProcess.FreePort()).ToArray();
+    private readonly int[] _ports = Enumerable.Range(0, 9).Select(_ => TestPorts.Take()).ToArray();
 
     public void Dispose() => _directory.Dispose();
 

@@ -57,7 +57,7 @@ public sealed class MembershipServerTests : IDisposable
 
         async Task RunAsync(Func<int, Task> use)
         {
-            var ports = Enumerable.Range(0, Nodes).Select(_ => GrainDbProcess.FreePort()).ToArray();
+            var ports = Enumerable.Range(0, Nodes).Select(_ => TestPorts.Take()).ToArray();
             List<GrainDbProcess> nodes = [.. ports.Select((port, index) => Start(membership, port, index + 1))];
             try
             {
@@ -95,7 +95,7 @@ public sealed class MembershipServerTests : IDisposable
     [Fact]
     public async Task A_server_that_is_away()
     {
-        var port = GrainDbProcess.FreePort();
+        var port = TestPorts.Take();
         await RefusedAsync($"postgres:Host=127.0.0.1;Port={port};Username=u;Password=secret", $"PostgreSQL server 127.0.0.1:{port} cannot be used: Connection refused");
         await RefusedAsync($"redis:127.0.0.1:{port},password=secret,abortConnect=false", $"Redis server 127.0.0.1:{port} cannot be used: ");
     }

@@ -29,7 +29,7 @@ public sealed class OneNodePerNameTests : IDisposable
     [Fact]
     public async Task A_second_node_of_a_name_is_refused_and_the_first_one_stays()
     {
-        var (port, silo) = (GrainDbProcess.FreePort(), GrainDbProcess.FreePort());
+        var (port, silo) = (TestPorts.Take(), TestPorts.Take());
         await using var first = Start("disk1", port, silo);
         await first.AnswersAsync($"http://127.0.0.1:{port}/health/ready", HttpStatusCode.OK, TestContext.Current.CancellationToken);
 
@@ -41,7 +41,7 @@ public sealed class OneNodePerNameTests : IDisposable
     [Fact]
     public async Task Of_two_that_start_in_the_same_moment_exactly_one_stays()
     {
-        var (ports, silos) = (new[] { GrainDbProcess.FreePort(), GrainDbProcess.FreePort() }, new[] { GrainDbProcess.FreePort(), GrainDbProcess.FreePort() });
+        var (ports, silos) = (new[] { TestPorts.Take(), TestPorts.Take() }, new[] { TestPorts.Take(), TestPorts.Take() });
         await using var one = Start("disk1", ports[0], silos[0]);
         await using var other = Start("disk2", ports[1], silos[1]);
 
@@ -60,13 +60,13 @@ public sealed class OneNodePerNameTests : IDisposable
     [Fact]
     public async Task A_node_with_a_new_disk_takes_the_name_of_a_killed_one_at_once()
     {
-        var port = GrainDbProcess.FreePort();
+        var port = TestPorts.Take();
         await using var first = Start("disk1", port);
         await first.AnswersAsync($"http://127.0.0.1:{port}/health/ready", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         first.Kill();
         await first.ExitAsync(TestContext.Current.CancellationToken);
 
-        port = GrainDbProcess.FreePort();
+        port = TestPorts.Take();
         await using var second = Start("disk2", port);
         await second.AnswersAsync($"http://127.0.0.1:{port}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         var row = Assert.Single(new MembershipTableFile(_directory["m/membership.json"]).Read().Silos, row => row.Status != SiloStatus.Dead);

@@ -50,7 +50,7 @@ public sealed class RefusalTests : IDisposable
     [Fact]
     public async Task A_network_that_was_opened_is_warned_of_at_every_start()
     {
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = GrainDbProcess.Start(
             _directory.Path, "--node", "a", "--membership", "file:m", "--bootstrap", "a", "--http", url, "--silo-port", "0", "--gateway-port", "0", "--insecure-network", "10.0.0.0/24");
         await process.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
@@ -90,7 +90,7 @@ public sealed class RefusalTests : IDisposable
     [Fact]
     public async Task A_second_process_on_the_same_data()
     {
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var first = GrainDbProcess.Start(_directory.Path, "--http", url);
         await first.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         Assert.Equal(
@@ -103,7 +103,7 @@ public sealed class RefusalTests : IDisposable
     {
         string[] Node(string membership, string url) =>
             ["--node", "a", "--membership", membership, "--bootstrap", "a", "--http", url, "--silo-port", "0", "--gateway-port", "0"];
-        var url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var first = GrainDbProcess.Start(_directory.Path, Node("file:m1", url));
         await first.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, TestContext.Current.CancellationToken);
 

@@ -62,7 +62,7 @@ public sealed class CollectorTests : IDisposable
 
     private GrainDbProcess Start(Dictionary<string, string> environment, out string url)
     {
-        url = $"http://127.0.0.1:{GrainDbProcess.FreePort()}";
+        url = $"http://127.0.0.1:{TestPorts.Take()}";
         environment["OTEL_EXPORTER_OTLP_HEADERS"] = "x-tenant=ada";
         environment["OTEL_SERVICE_NAME"] = "shop-db";
         environment["OTEL_RESOURCE_ATTRIBUTES"] = "team=storage";

@@ -44,7 +44,7 @@ public sealed class ReleaseData : IAsyncLifetime
         var writtenAt = DateTimeOffset.Parse(await File.ReadAllTextAsync(_directory["written-at"]), CultureInfo.InvariantCulture);
 
         var warehouse = await Warehouse.StartAsync();
-        Client.BaseAddress = new Uri($"http://127.0.0.1:{GrainDbProcess.FreePort()}");
+        Client.BaseAddress = new Uri($"http://127.0.0.1:{TestPorts.Take()}");
         var settings = new Dictionary<string, string?>
         {
             ["GrainDb:LogLevel"] = "Warning",
