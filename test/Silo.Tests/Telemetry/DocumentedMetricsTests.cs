@@ -29,6 +29,19 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
         Assert.Empty(missing);
     }
 
+    [Theory]
+    [InlineData("alerts.yml")]
+    [InlineData("dashboard.json")]
+    public async Task Every_series_that_a_query_names_is_in_metrics(string file)
+    {
+        RecordEach();
+        var exported = SampleNames().Matches((await data.ReadAsync("/metrics")).Body).Select(match => match.Value);
+
+        var named = SeriesNames().Matches(File.ReadAllText(Path.Combine(Repository.Root, "deploy", "monitoring", file))).Select(match => match.Value).ToList();
+        Assert.NotEmpty(named);
+        Assert.Empty(named.Except(exported, StringComparer.Ordinal));
+    }
+
     /// <summary>A histogram is known by its name without <c>_bucket</c>; <c>graindb_wal_*</c> stands for all that begin so.</summary>
     private static bool IsExported(string name, HashSet<string> exported) => name.EndsWith('*')
         ? exported.Any(metric => metric.StartsWith(name[..^1], StringComparison.Ordinal))
@@ -59,7 +72,10 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
         }
     }
 
-    [GeneratedRegex(@"^graindb_[a-z0-9_]+(?=[{ ])", RegexOptions.Multiline, MatchMilliseconds)]
+    [GeneratedRegex(@"\b(?:graindb|dotnet)_\w+", RegexOptions.None, MatchMilliseconds)]
+    private static partial Regex SeriesNames();
+
+    [GeneratedRegex(@"^(?:graindb|dotnet)_[a-z0-9_]+(?=[{ ])", RegexOptions.Multiline, MatchMilliseconds)]
     private static partial Regex SampleNames();
 
     [GeneratedRegex(@"(?<![\w/.-])graindb[._][a-z0-9_.]*[a-z0-9](?:_\*)?", RegexOptions.None, MatchMilliseconds)]

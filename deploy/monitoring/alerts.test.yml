@@ -1,0 +1,134 @@
+# promtool test rules alerts.test.yml
+# Each query lists the alerts that fired at any time in 20 minutes.
+rule_files: [alerts.yml]
+tests:
+  - name: NodeDown fires; a restart does not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="graindb",instance="a"}', values: 0x20 }
+      - { series: 'up{job="graindb",instance="b"}', values: 1 0 1x18 }
+    promql_expr_test:
+      - expr: &fired count by (alertname, instance, peer) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbNodeDown",instance="a"}', value: 1 }]
+
+  - name: NotScraped fires; another job does not hide it
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop",instance="a"}', values: 1x20 }
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbNotScraped"}', value: 1 }]
+
+  - name: RangeWithoutQuorum fires; once for all nodes
+    interval: 1m
+    input_series:
+      - { series: 'graindb_range_without_quorum{job="graindb",instance="a"}', values: 2x20 }
+      - { series: 'graindb_range_without_quorum{job="graindb",instance="b"}', values: 2x20 }
+      - &scraped { series: 'up{job="graindb",instance="a"}', values: 1x20 }
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbRangeWithoutQuorum"}', value: 1 }]
+
+  - name: RangeWithoutLeader fires; an election does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_range_without_leader{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_range_without_leader{job="graindb",instance="b"}', values: 0 5 0x18 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbRangeWithoutLeader",instance="a"}', value: 1 }]
+
+  - name: ReplicaUnavailable fires; a healthy node does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_range_unavailable{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_range_unavailable{job="graindb",instance="b"}', values: 0x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbReplicaUnavailable",instance="a"}', value: 1 }]
+
+  - name: ReplicaLagging fires; a replica that catches up does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_replica_lag{job="graindb",instance="a"}', values: 20000x20 }
+      - { series: 'graindb_replica_lag{job="graindb",instance="b"}', values: 20000x5 50x14 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbReplicaLagging",instance="a"}', value: 1 }]
+
+  - name: RequestsFailing fires; missing keys do not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_operation_duration_seconds_count{job="graindb",instance="a",code="ok"}', values: 0+90x20 }
+      - { series: 'graindb_operation_duration_seconds_count{job="graindb",instance="b",code="ok"}', values: 0+50x20 }
+      - { series: 'graindb_operation_duration_seconds_count{job="graindb",instance="a",code="unavailable"}', values: 0+10x20 }
+      - { series: 'graindb_operation_duration_seconds_count{job="graindb",instance="b",code="key_not_found"}', values: 0+50x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbRequestsFailing",instance="a"}', value: 1 }]
+
+  - name: DiskFull fires; a disk with room does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_disk_full{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_disk_full{job="graindb",instance="b"}', values: 0x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbDiskFull",instance="a"}', value: 1 }]
+
+  - name: DiskLow fires; 3 GB do not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_disk_free_bytes{job="graindb",instance="a"}', values: 1e9x20 }
+      - { series: 'graindb_disk_free_bytes{job="graindb",instance="b"}', values: 3e9x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbDiskLow",instance="a"}', value: 1 }]
+
+  - name: DiskFilling fires; slow growth does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_disk_free_bytes{job="graindb",instance="a"}', values: 1e11-1e9x20 }
+      - { series: 'graindb_disk_free_bytes{job="graindb",instance="b"}', values: 1e11-1e6x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbDiskFilling",instance="a"}', value: 1 }]
+
+  - name: ClockOffset fires; also for a clock that is behind
+    interval: 1m
+    input_series:
+      - { series: 'graindb_clock_offset_seconds{job="graindb",instance="a",peer="node2"}', values: -0.2x20 }
+      - { series: 'graindb_clock_offset_seconds{job="graindb",instance="a",peer="node3"}', values: 0.01x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbClockOffset",peer="node2"}', value: 1 }]
+
+  - name: SagaStuck fires; once for all nodes
+    interval: 1m
+    input_series:
+      - { series: 'graindb_saga_stuck{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_saga_stuck{job="graindb",instance="b"}', values: 2x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbSagaStuck"}', value: 1 }]

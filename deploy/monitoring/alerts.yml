@@ -1,0 +1,100 @@
+# Alert rules for Prometheus. The first two expect the scrape job graindb; if yours has another name, change it there.
+groups:
+  - name: graindb
+    rules:
+      - alert: GrainDbNodeDown
+        expr: up{job="graindb"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: See docs/operations/troubleshooting.md#nodes-and-ranges
+
+      - alert: GrainDbNotScraped
+        expr: absent(up{job="graindb"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus has no target in the job graindb"
+          description: See docs/operations/monitoring.md
+
+      - alert: GrainDbRangeWithoutQuorum
+        expr: max by (job) (graindb_range_without_quorum) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} ranges have no majority of replicas on live nodes"
+          description: See docs/operations/troubleshooting.md#nodes-and-ranges
+
+      - alert: GrainDbRangeWithoutLeader
+        expr: max by (job, instance) (graindb_range_without_leader) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} ranges on {{ $labels.instance }} have no leader"
+          description: See docs/operations/troubleshooting.md#nodes-and-ranges
+
+      - alert: GrainDbReplicaUnavailable
+        expr: sum by (job, instance) (graindb_range_unavailable) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} are broken or take no writes"
+          description: See docs/operations/disks.md
+
+      - alert: GrainDbReplicaLagging
+        expr: max by (job, instance) (graindb_replica_lag) > 10000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A follower of {{ $labels.instance }} lacks {{ $value }} records"
+          description: See docs/operations/disks.md
+
+      - alert: GrainDbRequestsFailing
+        expr: |
+          sum by (job, instance) (rate(graindb_operation_duration_seconds_count{code=~"unavailable|outcome_unknown|overloaded|range_moved|corruption|internal"}[5m]))
+            / sum by (job, instance) (rate(graindb_operation_duration_seconds_count[5m])) > 0.01
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail"
+          description: See docs/operations/troubleshooting.md
+
+      - alert: GrainDbDiskFull
+        expr: max by (job, instance) (graindb_disk_full) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, so it refuses writes"
+          description: See docs/operations/disks.md#a-full-disk
+
+      - alert: GrainDbDiskLow
+        expr: min by (job, instance) (graindb_disk_free_bytes) < 2 * 1024^3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free"
+          description: See docs/operations/disks.md#a-full-disk
+
+      - alert: GrainDbDiskFilling
+        expr: min by (job, instance) (predict_linear(graindb_disk_free_bytes[1h], 6 * 3600)) < 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "At this rate the disk of {{ $labels.instance }} is full within six hours"
+          description: See docs/operations/disks.md#a-full-disk
+
+      - alert: GrainDbClockOffset
+        expr: max by (job, peer) (abs(graindb_clock_offset_seconds)) > 0.1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.peer }} is off by {{ $value | humanizeDuration }}; beyond 250 ms the node stops serving"
+          description: See docs/operations/clocks.md
+
+      - alert: GrainDbSagaStuck
+        expr: sum by (job) (graindb_saga_stuck) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} sagas need a person"
+          description: See docs/operations/troubleshooting.md#sagas
