@@ -47,10 +47,14 @@ stop() { # name
     wait "${pids[$1]}" || fail "$1 ended with exit code $?"
 }
 
-start_database() { # program: starts an empty database, and sets $database to its address
+free_port() {
     local port=$((22000 + RANDOM % 900))
     while (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((port + 1)); done
-    database=http://127.0.0.1:$port
+    echo "$port"
+}
+
+start_database() { # program: starts an empty database, and sets $database to its address
+    database=http://127.0.0.1:$(free_port)
     start database "$1" --http "$database" --data "$(mktemp -d -p "$scratch")"
     await database 'graindb ready ' 3
 }

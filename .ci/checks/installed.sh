@@ -76,3 +76,12 @@ blocks GrainDb.Testing csharp 1 >BasketTests.cs
 dotnet build
 timeout "$hanging_seconds" dotnet run --no-build >"$scratch/tests.log" 2>&1 || fail "the example of GrainDb.Testing failed"
 grep 'Total: 1,' "$scratch/tests.log" || fail "the example of GrainDb.Testing did not run"
+
+echo "--- GrainDb.Server, after $SECONDS s"
+mkdir "$scratch/silo" && cd "$scratch/silo"
+type_in GrainDb.Server dotnet
+blocks GrainDb.Server csharp 1 | sed "s/UseLocalhostClustering()/UseLocalhostClustering($(free_port), gatewayPort: 0)/" >Program.cs
+dotnet build --no-restore -warnaserror
+timeout "$hanging_seconds" dotnet run --no-build >"$scratch/silo.log" 2>&1 || fail "the example of GrainDb.Server failed"
+line=$(sed -n 's|.*// prints: ||p' Program.cs)
+grep -F -- "${line:?}" "$scratch/silo.log" || fail "the example of GrainDb.Server did not print '$line'"

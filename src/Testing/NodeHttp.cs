@@ -1,34 +1,15 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
-using GrainDb.Interfaces.Access;
-using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Changes;
-using GrainDb.Interfaces.Eventual;
-using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Nodes;
-using GrainDb.Interfaces.Orders;
-using GrainDb.Interfaces.Sagas;
-using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Testing;
 
 /// <summary>Serves the HTTP API of one node. It can end in the middle of an answer, as with a process that is killed.</summary>
 internal sealed class NodeHttp : IAsyncDisposable
 {
-    /// <summary>What the API finds in the container of the node.</summary>
-    private static readonly Type[] FromNode =
-    [
-        typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
-        typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
-        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups),
-    ];
-
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();
     private readonly WebApplication _application;
     private volatile bool _isDead;
@@ -39,8 +20,7 @@ internal sealed class NodeHttp : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(node.EndPoint, listen => listen.Use(next => connection => ServeAsync(next, connection))));
         builder.Services.AddRouting();
         builder.Services.AddGrainDbApi(new ApiOptions());
-        foreach (var service in FromNode)
-            builder.Services.AddSingleton(service, node.Silo.ServiceProvider.GetRequiredService(service));
+        builder.Services.AddServicesOfNode(node.Silo.ServiceProvider);
         _application = builder.Build();
         _application.MapGrainDbApi();
     }

@@ -14,10 +14,10 @@ internal sealed class DiskThreads : IDisposable
     /// <summary>How long the pool keeps the threads that a peak needed.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);
 
-    private readonly int _processors;
     private readonly Action<int> _setMinimum;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
+    private int _idleMinimum;
     private int _waiting;
     private int _extra;
     private int _peak;
@@ -27,14 +27,24 @@ internal sealed class DiskThreads : IDisposable
     /// <param name="time">Schedules the end of peaks.</param>
     public DiskThreads(int processors, Action<int> setMinimum, TimeProvider time)
     {
-        _processors = processors;
+        _idleMinimum = processors;
         _setMinimum = setMinimum;
-        _setMinimum(_processors);
+        _setMinimum(_idleMinimum);
         _timer = time.CreateTimer(static threads => ((DiskThreads)threads!).EndPeak(), this, Memory, Memory);
     }
 
     /// <summary>The instance for the process's thread pool, which all its nodes share.</summary>
     public static DiskThreads OfProcess { get; } = new(Environment.ProcessorCount, SetPoolMinimum, TimeProvider.System);
+
+    /// <summary>Raises the minimum when no thread waits, for a host whose own code needs more threads than processors.</summary>
+    public void KeepAtLeast(int threads)
+    {
+        lock (_gate)
+        {
+            _idleMinimum = Math.Max(_idleMinimum, threads);
+            _setMinimum(_idleMinimum + _extra);
+        }
+    }
 
     /// <summary>Announces that the calling thread will wait for the disk. <see cref="Leave"/> must follow.</summary>
     public void Enter()
@@ -56,7 +66,7 @@ internal sealed class DiskThreads : IDisposable
             if (_extra >= _peak)
                 return;
             _extra = _peak;
-            _setMinimum(_processors + _extra);
+            _setMinimum(_idleMinimum + _extra);
         }
     }
 
@@ -65,7 +75,7 @@ internal sealed class DiskThreads : IDisposable
         lock (_gate)
         {
             if (_extra != _peak)
-                _setMinimum(_processors + (_extra = _peak));
+                _setMinimum(_idleMinimum + (_extra = _peak));
             _peak = Math.Clamp(Volatile.Read(ref _waiting), 0, MostReplaced);
         }
     }

@@ -30,6 +30,17 @@ public sealed class DiskThreadsTests
     }
 
     [Fact]
+    public void ReplacementsAreAddedToTheMinimumOfTheHost()
+    {
+        using var threads = New();
+
+        threads.KeepAtLeast(50);
+        threads.Enter();
+
+        Assert.Equal(51, _minimum);
+    }
+
+    [Fact]
     public void OneAfterTheOtherNeedsOneReplacement()
     {
         using var threads = New();

@@ -1,6 +1,7 @@
 using BenchmarkDotNet.Running;
 using GrainDb.Benchmarks.Client;
 using GrainDb.Benchmarks.Mvcc;
+using GrainDb.Benchmarks.Server;
 
 // dotnet run -c Release --project test/Tools/Benchmarks -- mvcc-figures
 if (args is ["mvcc-figures"])
@@ -13,6 +14,13 @@ if (args is ["mvcc-figures"])
 if (args is ["client-figures", var endpoint])
 {
     await ClientFigures.RunAsync(endpoint, Console.Out);
+    return 0;
+}
+
+// dotnet run -c Release --project test/Tools/Benchmarks -- grain-figures
+if (args is ["grain-figures"])
+{
+    await GrainFigures.RunAsync(Console.Out);
     return 0;
 }
 

@@ -1,0 +1,53 @@
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
+using GrainDb.Server.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+
+namespace GrainDb.Server;
+
+/// <summary>Makes a silo a node of a database.</summary>
+public static class GrainDbSilo
+{
+    /// <summary>The program's own minimum of the thread pool. It is read once, because nodes raise the minimum while they run.</summary>
+    private static readonly Lazy<int> PoolMinimum = new(() =>
+    {
+        ThreadPool.GetMinThreads(out var workers, out _);
+        return workers;
+    });
+
+    /// <summary>
+    /// Adds a node to the silo, and <see cref="LocalDatabase"/> to its services. Every silo of the cluster must call this. The silo gets the node's name, and keeps
+    /// its clustering, endpoints and other settings.
+    /// </summary>
+    /// <param name="silo">The silo.</param>
+    /// <param name="configure">Sets at least the node's name, its directory and the bootstrap nodes. It runs at once.</param>
+    /// <exception cref="ArgumentException">A setting is wrong.</exception>
+    /// <exception cref="InvalidOperationException">The silo already has a node.</exception>
+    public static ISiloBuilder AddGrainDb(this ISiloBuilder silo, Action<GrainDbOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        ArgumentNullException.ThrowIfNull(configure);
+        var services = silo.Services;
+        if (services.Any(service => service.ServiceType == typeof(NodeOptions)))
+            throw new InvalidOperationException("this silo already has a GrainDb node; a silo can have only one");
+        var options = new GrainDbOptions();
+        configure(options);
+        if (options.FindProblem() is { } problem)
+            throw new ArgumentException(problem, nameof(configure));
+
+        var (node, storage) = (options.ToNodeOptions(), new StorageOptions());
+        options.ConfigureNode?.Invoke(node, storage);
+        var threads = PoolMinimum.Value; // before the first use of DiskThreads replaces it
+        DiskThreads.OfProcess.KeepAtLeast(threads);
+        silo.AddGrainDbNode(node, storage);
+        services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name); // nodes find each other by this name, so no later setting may replace it
+        services.AddPart<NameCheck>();
+        services.AddSingleton(provider => new LocalDatabase(ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)));
+        if (options.HttpPort is { } port)
+            services.AddHostedService(provider => new LoopbackHttp(provider, port));
+        if (options.OnLost is { } onLost)
+            LossReport.Register(services, onLost);
+        return silo;
+    }
+}

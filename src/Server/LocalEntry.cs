@@ -1,0 +1,19 @@
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Server;
+
+/// <summary>A key with its value, as a read found them.</summary>
+/// <typeparam name="T">Type of the value.</typeparam>
+public sealed class LocalEntry<T>
+{
+    internal LocalEntry(string key, T value, Timestamp version) => (Key, Value, Version) = (key, value, version);
+
+    /// <summary>The key.</summary>
+    public string Key { get; }
+
+    /// <summary>The value. It is a copy, so changing it changes nothing in the database.</summary>
+    public T Value { get; }
+
+    /// <summary>The version, for <see cref="LocalKeyspace{T}.TryUpdateAsync"/>. Zero for a value that the reading transaction wrote itself.</summary>
+    public Timestamp Version { get; }
+}

@@ -1,0 +1,65 @@
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Server;
+
+/// <summary>Calls the node's stores for code that may run in a grain, and before the node is ready.</summary>
+internal sealed class NodeAccess(IKeyValueStore keys, ITransactionStore transactions, IKeyspaceCatalog keyspaces, IClusterView cluster, TimeSpan timeout)
+{
+    private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
+
+    public IKeyValueStore Keys => keys;
+
+    public ITransactionStore Transactions => transactions;
+
+    public IKeyspaceCatalog Keyspaces => keyspaces;
+
+    public IClusterView Cluster => cluster;
+
+    public TimeSpan Timeout => timeout;
+
+    /// <exception cref="GrainDbException">The result is a failure.</exception>
+    public static T Require<T>(T result)
+        where T : IFailable<T> => result.Failure is { } failure ? throw new GrainDbException(failure) : result;
+
+    /// <summary>Reads on the caller's thread, because a local leader answers at once.</summary>
+    public async ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken)
+    {
+        await EnterAsync(cancellationToken);
+        return Require(await keys.ReadAsync(keyspace, key, Timestamp.Zero, ReadConsistency.Linearizable, timeout, cancellationToken));
+    }
+
+    /// <summary>Runs a call in the thread pool. On the scheduler of a busy grain, work that other callers wait for would wait too.</summary>
+    public Task<T> RunAsync<T>(Func<ValueTask<T>> call, CancellationToken cancellationToken) => Task.Run(
+        async () =>
+        {
+            await EnterAsync(cancellationToken);
+            return await call();
+        },
+        cancellationToken);
+
+    /// <summary>Not async, so that the request context stays empty until the calling method returns.</summary>
+    private Task EnterAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        RequestContext.Clear(); // a placement hint for the user's grain would also place our grains
+        return _ready.IsCompletedSuccessfully ? Task.CompletedTask : WaitUntilReadyAsync(cancellationToken);
+    }
+
+    /// <summary>Grains get calls as soon as the silo is active. A new database has no keyspaces yet at that time.</summary>
+    private async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _ready.WaitAsync(timeout, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            if (await cluster.GetReadinessAsync(cancellationToken) is { } reason)
+                throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"the node is not ready: {reason}"));
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using System.Net;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using Xunit;
+
+namespace GrainDb.Server.Tests;
+
+public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
+{
+    private readonly LocalKeyspace<int> _numbers = silo.Db.Keyspace<int>("default");
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task After_a_conflict_a_transaction_runs_again_in_its_grain_which_keeps_its_request_context()
+    {
+        RequestContext.Set("tenant", "ada");
+
+        Assert.Equal((11, true, "ada"), await silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("counter").IncrementWithConflictAsync("default"));
+    }
+
+    [Fact]
+    public async Task A_failure_reaches_the_caller_of_the_grain_with_its_outcome()
+    {
+        var failure = await FailureOfAsync(() => silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("lost").IncrementWithConflictAsync("missing"));
+
+        Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), (failure.Code, failure.Outcome));
+    }
+
+    [Fact]
+    public async Task Conditional_writes_need_the_current_version()
+    {
+        var first = Assert.NotNull(await _numbers.TryAddAsync("conditional", 1, cancellationToken: Token));
+        Assert.Null(await _numbers.TryAddAsync("conditional", 2, cancellationToken: Token));
+        var second = Assert.NotNull(await _numbers.TryUpdateAsync("conditional", 3, first, cancellationToken: Token));
+        Assert.Null(await _numbers.TryUpdateAsync("conditional", 4, first, cancellationToken: Token));
+        Assert.False(await _numbers.TryDeleteAsync("conditional", first, Token));
+
+        var entry = await _numbers.GetAsync("conditional", Token);
+        Assert.Equal((3, second), (entry!.Value, entry.Version));
+        Assert.True(await _numbers.TryDeleteAsync("conditional", second, Token));
+        Assert.Null(await _numbers.GetAsync("conditional", Token));
+    }
+
+    [Fact]
+    public async Task A_transaction_that_throws_writes_nothing()
+    {
+        await _numbers.PutAsync("thrown", 1, cancellationToken: Token);
+
+        await Assert.ThrowsAsync<FormatException>(() => silo.Db.TransactAsync(
+            async transaction =>
+            {
+                await transaction.DeleteAsync(_numbers, "thrown");
+                Assert.Null(await transaction.GetAsync(_numbers, "thrown"));
+                throw new FormatException();
+            },
+            cancellationToken: Token));
+
+        Assert.NotNull(await _numbers.GetAsync("thrown", Token));
+    }
+
+    [Fact]
+    public async Task All_pages_of_a_scan_show_one_snapshot()
+    {
+        var blobs = silo.Db.Keyspace("default");
+        var keys = Enumerable.Range(0, 2 + (KeyLimits.MaxScanPageBytes / KeyLimits.DefaultMaxValueBytes)).Select(number => $"pages/é{number}").ToList();
+        foreach (var key in keys.Append("pages0"))
+            await blobs.PutAsync(key, new byte[KeyLimits.DefaultMaxValueBytes], cancellationToken: Token);
+
+        var found = new List<string>();
+        await foreach (var entry in blobs.ScanAsync("pages/", Token))
+        {
+            found.Add(entry.Key);
+            await blobs.DeleteAsync(keys[^1], Token);
+        }
+
+        Assert.Equal(keys, found);
+        var later = await silo.Db.TransactAsync(async transaction => await transaction.ScanAsync(blobs, "pages/").ToListAsync(Token), cancellationToken: Token);
+        Assert.Equal(keys[..^1], later.Select(entry => entry.Key));
+    }
+
+    [Fact]
+    public async Task Wrong_keys_values_and_keyspaces_are_refused()
+    {
+        var tooLarge = new byte[KeyLimits.DefaultMaxValueBytes + 1];
+
+        Assert.Equal(ErrorCode.InvalidKey, (await FailureOfAsync(() => _numbers.TryAddAsync("", 1, cancellationToken: Token))).Code);
+        Assert.Equal(ErrorCode.ValueTooLarge, (await FailureOfAsync(() => silo.Db.Keyspace("default").PutAsync("k", tooLarge, cancellationToken: Token))).Code);
+        Assert.Equal(ErrorCode.Forbidden, (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("system.mine", Token))).Code);
+        Assert.Equal(ErrorCode.Forbidden, (await FailureOfAsync(
+            () => silo.Db.TransactAsync(transaction => transaction.DeleteAsync(silo.Db.Keyspace("system.meta"), "k"), cancellationToken: Token))).Code);
+        await Assert.ThrowsAnyAsync<ArgumentException>(() => _numbers.PutAsync("half \ud83d", 1, cancellationToken: Token));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => _numbers.PutAsync("k", 1, TimeSpan.Zero, Token));
+    }
+
+    [Fact]
+    public async Task Creating_a_keyspace_again_accepts_other_settings_but_not_another_family()
+    {
+        await silo.Db.CreateKeyspaceAsync("orders", Token);
+        await silo.Get<IKeyspaceCatalog>().UpdateAsync("orders", new KeyspacePatch(TimeSpan.FromDays(1)), Token);
+
+        await silo.Db.CreateKeyspaceAsync("orders", Token);
+
+        Assert.Equal(ErrorCode.KeyspaceExists, (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("cache", Token))).Code);
+    }
+
+    [Fact]
+    public async Task Http_serves_the_same_data_but_only_under_a_loopback_name()
+    {
+        var version = await silo.Db.Keyspace<Order>("default").PutAsync("order", new Order("Ada"), TimeSpan.FromDays(1), Token);
+        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}"), Timeout = Hanging.Limit };
+        http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+
+        using var answer = await http.GetAsync("/v1/kv/default/order", Token);
+        http.DefaultRequestHeaders.Host = "other.example";
+        using var refused = await http.GetAsync("/v1/kv/default/order", Token);
+
+        Assert.Equal("""{"customer":"Ada"}""", await answer.Content.ReadAsStringAsync(Token));
+        Assert.Equal($"\"{version}\"", answer.Headers.ETag?.Tag);
+        Assert.True(answer.Headers.Contains("GrainDb-Expires-At"));
+        Assert.Equal(HttpStatusCode.BadRequest, refused.StatusCode);
+    }
+
+    private static async Task<Failure> FailureOfAsync(Func<Task> call) => (await Assert.ThrowsAsync<GrainDbException>(call)).Failure;
+
+    private sealed record Order(string Customer);
+}

@@ -1,0 +1,63 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Xunit;
+
+namespace GrainDb.Server.Tests;
+
+/// <summary>A silo as a user builds it, with the node <c>a</c>.</summary>
+public sealed class UserSilo : IAsyncLifetime
+{
+    private readonly TemporaryDirectory _data = new();
+    private IHost? _host;
+
+    public int Port { get; } = TestPorts.Take();
+
+    public int HttpPort { get; } = TestPorts.Take();
+
+    /// <summary>The silo whose cluster this one joins; null for a new cluster.</summary>
+    public UserSilo? Primary { get; init; }
+
+    public Action<GrainDbOptions>? Configure { get; init; }
+
+    public FatalErrors FatalErrors { get; } = new();
+
+    public LocalDatabase Db => Get<LocalDatabase>();
+
+    public T Get<T>()
+        where T : notnull => _host!.Services.GetRequiredService<T>();
+
+    /// <summary>Does not wait until the node is ready, because the first call has to.</summary>
+    public async ValueTask InitializeAsync()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+
+        // As in the environment Development.
+        builder.ConfigureContainer(new DefaultServiceProviderFactory(new ServiceProviderOptions { ValidateOnBuild = true, ValidateScopes = true }));
+        builder.UseOrleans(silo => silo
+            .UseLocalhostClustering(Port, gatewayPort: 0, new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port))
+            .ConfigureServices(services => services.AddSingleton<IFatalErrorHandler>(FatalErrors))
+            .AddGrainDb(options =>
+            {
+                (options.Node, options.DataDirectory, options.Bootstrap) = ("a", _data.Path, ["a"]);
+                (options.HttpPort, options.Timeout) = (HttpPort, TimeSpan.FromSeconds(60));
+                Configure?.Invoke(options);
+            })
+            .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
+            .Configure<SiloOptions>(options => options.SiloName = "the-name-of-the-node-wins"));
+        _host = builder.Build();
+        await _host.StartAsync().WaitAsync(Hanging.Limit);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_host is not null)
+        {
+            await _host.StopAsync().WaitAsync(Hanging.Limit);
+            _host.Dispose();
+        }
+
+        _data.Dispose();
+    }
+}

@@ -1,0 +1,110 @@
+using System.Diagnostics;
+using System.Net;
+using GrainDb.Client;
+using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Server;
+using GrainDb.Support;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace GrainDb.Benchmarks.Server;
+
+/// <summary>
+/// Compares linearizable gets from grains with gets over HTTP at the same node. Three silos and the HTTP client share this process. The ways take turns in short
+/// rounds, so that other work on the machine slows them all.
+/// </summary>
+internal static class GrainFigures
+{
+    private const int Readers = 64;
+    private const int ValueBytes = 100;
+    private const int GetsPerLongCall = 50;
+    private const int WarmUpRounds = 25;
+    private const int Rounds = 15;
+
+    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
+    private static readonly string[] Nodes = ["a", "b", "c"];
+    private static readonly string[] Keys = [.. Enumerable.Range(0, Readers).Select(reader => $"key-{reader}")];
+
+    public static async Task RunAsync(TextWriter output)
+    {
+        using var data = new TemporaryDirectory();
+        var primary = new IPEndPoint(IPAddress.Loopback, TestPorts.Take());
+        var silos = Nodes.ToDictionary(name => name, name => Build(name, data.Path, primary));
+        foreach (var name in Nodes)
+            await silos[name].StartAsync();
+        await Task.WhenAll(silos.Values.Select(silo => silo.Services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync()));
+        var first = silos[Nodes[0]].Services;
+        await Task.WhenAll(Keys.Select(key => first.GetRequiredService<LocalDatabase>().Keyspace("default").PutAsync(key, new byte[ValueBytes])));
+
+        output.WriteLine($"{Nodes.Length} silos, {Readers} readers, values of {ValueBytes} bytes, medians of {Rounds} rounds of {Round.TotalMilliseconds} ms");
+        var leader = await FindLeaderAsync(first);
+        output.WriteLine("at the silo that leads the range:");
+        await CompareAsync(silos[leader].Services, output);
+        output.WriteLine("at another silo:");
+        await CompareAsync(silos[Nodes.First(name => name != leader)].Services, output);
+        if (await FindLeaderAsync(first) != leader)
+            output.WriteLine("the leader has changed, so these figures are void");
+
+        foreach (var name in Enumerable.Reverse(Nodes)) // the first silo has the membership table
+        {
+            await silos[name].StopAsync();
+            silos[name].Dispose();
+        }
+    }
+
+    private static IHost Build(string name, string directory, IPEndPoint primary)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(name == Nodes[0] ? primary.Port : TestPorts.Take(), gatewayPort: 0, primary).AddGrainDb(options =>
+        {
+            (options.Node, options.DataDirectory, options.Bootstrap, options.HttpPort) = (name, directory, Nodes, TestPorts.Take());
+            options.ConfigureNode = (node, _) => (node.SplitAboveCores, node.BalanceAfter) = (0, TimeSpan.FromHours(1)); // all keys keep one leader
+        }));
+        return builder.Build();
+    }
+
+    private static async Task<string> FindLeaderAsync(IServiceProvider node) =>
+        (await node.GetRequiredService<IClusterView>().LocateAsync("default", "key"u8.ToArray(), Nodes.Length, CancellationToken.None)).Leader
+        ?? throw new InvalidOperationException("the range has no leader");
+
+    private static async Task CompareAsync(IServiceProvider silo, TextWriter output)
+    {
+        var node = silo.GetRequiredService<NodeOptions>();
+        using var client = new GrainDbClient(node.HttpEndpoint!);
+        var overHttp = client.Keyspace("default");
+        var grains = Array.ConvertAll(Keys, key => silo.GetRequiredService<IGrainFactory>().GetGrain<IReaderGrain>($"{node.Name}/{key}"));
+        var rates = new List<(double Http, double Inside, double Called)>();
+        for (var round = -WarmUpRounds; round < Rounds; round++)
+        {
+            var http = await MeasureAsync(reader => overHttp.GetAsync(Keys[reader]));
+            var inside = GetsPerLongCall * await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], GetsPerLongCall));
+            var called = await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], times: 1));
+            if (round >= 0)
+                rates.Add((http, inside, called));
+        }
+
+        Print("over HTTP", rate => rate.Http);
+        Print($"from grains, {GetsPerLongCall} gets a grain call", rate => rate.Inside);
+        Print("from grains, 1 get a grain call", rate => rate.Called);
+
+        void Print(string way, Func<(double Http, double Inside, double Called), double> of) =>
+            output.WriteLine($"  {way,-36}{Median(rates.Select(of)),10:0} gets/s{Median(rates.Select(rate => of(rate) / rate.Http)),7:0.0} times");
+    }
+
+    private static double Median(IEnumerable<double> rounds) => rounds.Order().ElementAt(Rounds / 2);
+
+    /// <returns>Calls a second.</returns>
+    private static async Task<double> MeasureAsync(Func<int, Task> call)
+    {
+        var clock = Stopwatch.StartNew();
+        var counts = await Task.WhenAll(Enumerable.Range(0, Readers).Select(async reader =>
+        {
+            var count = 0;
+            for (; count == 0 || clock.Elapsed < Round; count++)
+                await call(reader);
+            return count;
+        }));
+        return counts.Sum() / clock.Elapsed.TotalSeconds;
+    }
+}
