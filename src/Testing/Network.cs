@@ -90,6 +90,15 @@ internal sealed class Network
     /// <summary>Whether the membership table answers this silo. A dead one may read it.</summary>
     public bool ReachesTable(NetworkMember member) => member.IsDead || !_cutFromTable.ContainsKey(member.Name);
 
+    /// <summary>Whether a vote for the death of a silo can only come from a busy machine: the silo lives, and at least half of the others reach it.</summary>
+    public bool IsFalseSuspicion(NetworkMember voter, SiloAddress silo)
+    {
+        if (!_members.TryGetValue(silo.Endpoint, out var suspect) || suspect == voter || suspect.IsDead)
+            return false;
+        var others = _members.Values.Where(other => !other.IsDead && other.Name != suspect.Name).DistinctBy(other => other.Name).ToList();
+        return others.Count(other => IsCut(suspect, other) || IsCut(other, suspect)) * 2 <= others.Count;
+    }
+
     /// <summary>Completes when the newest cut from one silo to another swallowed its first bytes.</summary>
     public Task WhenLost(string from, string to) => _losses[(from, to)].Task;
 

@@ -35,7 +35,7 @@ internal static class TestedCluster
         /// <param name="weights">One node each.</param>
         /// <param name="storage">Of all nodes.</param>
         /// <param name="network">Between them.</param>
-        /// <param name="buriesFast">A silo that does not answer is declared dead within a few seconds, also by mistake on a busy machine.</param>
+        /// <param name="buriesFast">A silo that was killed or is cut off is declared dead within a few seconds.</param>
         /// <param name="configure">Adds what a test brings to the services of each node.</param>
         public static Task<GrainDbCluster> StartAsync(
             TestDirectory directory, double[] weights, StorageOptions storage, Network network, bool buriesFast, Action<string, IServiceCollection> configure) => GrainDbCluster.StartAsync(
