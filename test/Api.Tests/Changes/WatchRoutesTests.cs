@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Api.Tests.Changes;
 
@@ -187,15 +188,17 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_stream_that_cannot_go_on_ends_with_its_reason_and_its_cursor()
     {
-        await using var stream = await EventReader.OpenAsync(_server, "/v1/watch/default");
+        // The clock stands still, so that no progress event becomes due between the change and the end.
+        await using var server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton<TimeProvider>(new FakeTimeProvider()));
+        await using var stream = await EventReader.OpenAsync(server, "/v1/watch/default");
         await stream.NextAsync();
-        _server.Feed.Publish(FakeFeed.Put(1, "a", "1"));
+        server.Feed.Publish(FakeFeed.Put(1, "a", "1"));
         await stream.NextAsync();
 
-        _server.Feed.End(Failure.NotApplied(ErrorCode.CursorCompacted, "gone"));
+        server.Feed.End(Failure.NotApplied(ErrorCode.CursorCompacted, "gone"));
 
         Assert.Equal([": cursor_compacted: gone", $": cursor={FeedCursor.Format(Hash, FakeFeed.PositionOf(1))}"], await stream.ReadCommentsToEndAsync());
-        await _server.Feed.Closed.Task.WaitAsync(Token);
+        await server.Feed.Closed.Task.WaitAsync(Token);
     }
 
     [Fact]
@@ -301,7 +304,7 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         await server.Feed.Closed.Task.WaitAsync(Token);
 
         var given = server.Feed.Given;
-        var answer = await RawRequest.ReadAsync(client.GetStream(), Token);
+        var answer = await RawRequest.ReadToEndAsync(client.GetStream(), Token);
         Assert.EndsWith($": cursor={FeedCursor.Format(Hash, given)}\n\n", answer.Text, StringComparison.Ordinal);
         Assert.Contains(": the client read nothing for", answer.Text[^200..], StringComparison.Ordinal);
     }

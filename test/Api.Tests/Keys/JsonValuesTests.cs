@@ -75,7 +75,10 @@ public sealed class JsonValuesTests
         using var document = JsonDocument.Parse(Serialize(writer => JsonValues.WriteKey(writer, key)));
         var item = document.RootElement;
         var back = item.TryGetProperty("key", out var text) ? Encoding.UTF8.GetBytes(text.GetString()!) : Base64Url.DecodeFromChars(item.GetProperty("key64").GetString());
-        return back.AsSpan().SequenceEqual(key) && item.EnumerateObject().Count() == 1;
+
+        // Text that no path can carry comes in both forms.
+        var hasBoth = System.Text.Unicode.Utf8.IsValid(key) && (Array.IndexOf(key, (byte)0) >= 0 || text.GetString() is "." or "..");
+        return back.AsSpan().SequenceEqual(key) && item.EnumerateObject().Count() == (hasBoth ? 2 : 1);
     });
 
     private static JsonElement Write(string contentType, byte[] value) => JsonDocument.Parse(Serialize(contentType, value)).RootElement;

@@ -39,7 +39,9 @@ internal sealed class ApiServer : IAsyncDisposable
         Sagas = sagas;
         Orders = orders;
         Address = new Uri(app.Urls.Single());
-        Client = new HttpClient { BaseAddress = Address };
+
+        // A reader that leaves a stream closes its connection at once. By default the client reads on for 2 s, and the test waits for that.
+        Client = new HttpClient(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero }) { BaseAddress = Address };
     }
 
     public FakeStore Store { get; }

@@ -46,7 +46,12 @@ internal static class RawRequest
     }
 
     /// <summary>Reads one response; requests that go through here ask for <c>Connection: close</c> or are closed by the server.</summary>
-    public static async Task<RawResponse> ReadAsync(Stream stream, CancellationToken token)
+    public static Task<RawResponse> ReadAsync(Stream stream, CancellationToken token) => ReceiveAsync(stream, toEnd: false, token);
+
+    /// <summary>Reads until the server closes, and parses only then: parsing megabytes again after every read would copy gigabytes.</summary>
+    public static Task<RawResponse> ReadToEndAsync(Stream stream, CancellationToken token) => ReceiveAsync(stream, toEnd: true, token).WaitAsync(Hanging.Limit, token);
+
+    private static async Task<RawResponse> ReceiveAsync(Stream stream, bool toEnd, CancellationToken token)
     {
         var bytes = new MemoryStream();
         var buffer = new byte[16 * 1024];
@@ -55,7 +60,7 @@ internal static class RawRequest
             for (var read = await stream.ReadAsync(buffer, token); read > 0; read = await stream.ReadAsync(buffer, token))
             {
                 bytes.Write(buffer, 0, read);
-                if (Parse(bytes.ToArray(), atEnd: false) is { } whole)
+                if (!toEnd && Parse(bytes.ToArray(), atEnd: false) is { } whole)
                     return whole;
             }
         }

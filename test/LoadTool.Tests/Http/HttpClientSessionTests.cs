@@ -62,7 +62,8 @@ public sealed class HttpClientSessionTests
 
     private static TcpListener Listen(out Endpoint endpoint)
     {
-        var listener = new TcpListener(IPAddress.Loopback, 0);
+        // The port of a stopped listener must refuse connections, so the kernel must not hand it to another test.
+        var listener = new TcpListener(IPAddress.Loopback, TestPorts.Take());
         listener.Start();
         endpoint = Endpoint.Parse($"http://127.0.0.1:{((IPEndPoint)listener.LocalEndpoint).Port}");
         return listener;

@@ -46,12 +46,17 @@ public sealed class OpenLoopTests
     [Fact]
     public async Task The_last_client_may_dispose_of_it_where_it_was_released()
     {
-        var start = Stopwatch.GetTimestamp() + (Stopwatch.Frequency / 10);
+        var due = Stopwatch.GetTimestamp();
         await Task.Run(
             async () =>
             {
-                using var loop = new OpenLoop(1, 1, start, start + 1, CancellationToken.None);
-                Assert.Equal(start, await loop.NextAsync(0));
+                using var stop = new CancellationTokenSource(Hanging.Limit);
+                using var loop = new OpenLoop(100, 1, due, long.MaxValue, stop.Token);
+
+                // Only a client that has caught up waits, and so goes on on the pacing thread.
+                for (; Thread.CurrentThread.IsThreadPoolThread; due += Stopwatch.Frequency / 100)
+                    Assert.Equal(due, await loop.NextAsync(0));
+                stop.Cancel();
                 Assert.Equal(IArrivals.Over, await loop.NextAsync(0));
             },
             TestContext.Current.CancellationToken).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);

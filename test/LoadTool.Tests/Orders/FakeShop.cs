@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using GrainDb.LoadTool.Orders;
 
@@ -26,17 +25,13 @@ internal sealed class FakeShop : IAsyncDisposable
     private readonly Dictionary<string, long> _balances = [];
     private readonly Dictionary<string, (string Status, long Amount)> _orders = [];
     private readonly HashSet<string> _shipments = [];
+    private readonly CancellationTokenSource _closing = new();
     private readonly Task _serving;
 
     public FakeShop(ShopError error)
     {
         _error = error;
-        using (var port = new TcpListener(IPAddress.Loopback, 0))
-        {
-            port.Start();
-            Url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{((IPEndPoint)port.LocalEndpoint).Port}");
-        }
-
+        Url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{TestPorts.Take()}");
         _listener.Prefixes.Add(Url + "/");
         _listener.Start();
         _serving = ServeAsync();
@@ -46,8 +41,11 @@ internal sealed class FakeShop : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _listener.Close();
+        // Serving ends first: a wait for a request that begins while the listener closes may never end.
+        await _closing.CancelAsync();
         await _serving;
+        _listener.Close();
+        _closing.Dispose();
     }
 
     private async Task ServeAsync()
@@ -56,13 +54,13 @@ internal sealed class FakeShop : IAsyncDisposable
         {
             try
             {
-                var context = await _listener.GetContextAsync();
-                using var body = context.Request.HasEntityBody ? await JsonDocument.ParseAsync(context.Request.InputStream) : null;
+                var context = await _listener.GetContextAsync().WaitAsync(_closing.Token);
+                using var body = context.Request.HasEntityBody ? await JsonDocument.ParseAsync(context.Request.InputStream, cancellationToken: _closing.Token) : null;
                 var answer = Answer(context.Request.HttpMethod, context.Request.Url!.AbsolutePath.Split('/')[2..], body?.RootElement ?? default);
                 context.Response.StatusCode = answer is null ? 404 : 200;
                 context.Response.Close(JsonSerializer.SerializeToUtf8Bytes(answer ?? new { }), willBlock: false);
             }
-            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
+            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException or OperationCanceledException)
             {
                 return;
             }
