@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Cluster.Tests.Transactions;
 using GrainDb.Interfaces.Backups;
@@ -63,6 +64,7 @@ public sealed class RestoredMomentsTests : IDisposable
         }
 
         await nodes.RestoreAsync(new("next", Keyspace: "hits", As: "again"));
+        await cluster.RefreshViewsAsync();
         var again = new EventualClient(cluster, "again");
         Assert.Null((await again.IncrementAsync(1, "home", 1, EventualLevel.Quorum)).Failure);
         Assert.Equal(8, await again.SumAsync(0, "home", EventualLevel.Quorum));

@@ -58,9 +58,8 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         await load.StopAsync();
 
         await reader.UntilAsync(load.Acknowledged.Max(write => write.Result.Version));
+        await _cluster.UntilAsync(() => Task.FromResult(reader is { Restarts: > 3, Repeated: > 0 }));
         await reader.StopAsync();
-        Assert.True(reader.Restarts > 3, $"only {reader.Restarts} restarts");
-        Assert.True(reader.Repeated > 0, "nothing was read twice");
         var found = reader.Changes.ToDictionary(change => Encoding.UTF8.GetString(change.Key.Span), change => change.Version);
         Assert.Equal(reader.Changes.Count, found.Count); // every key is written once
         Assert.All(load.Acknowledged, write => Assert.Equal(write.Result.Version, found.GetValueOrDefault(write.Key)));
@@ -106,7 +105,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal(threshold, await range.LeaderOn(range.Order[0])!.Retention.RaiseThresholdAsync(threshold));
 
         await using (var stream = await OpenAsync(0, "old", threshold))
-            Assert.Equal([(after, threshold)], (await stream.NextAsync(TimeSpan.FromSeconds(10), Token)).Changes.Select(change => (change.Version, change.Previous)));
+            Assert.Equal([(after, threshold)], (await stream.NextAsync(Hanging.Limit, Token)).Changes.Select(change => (change.Version, change.Previous)));
         Assert.Equal(ErrorCode.CursorCompacted, (await RefusedAsync("old", threshold.Previous)).Code);
         Assert.Equal(ErrorCode.InvalidRequest, (await RefusedAsync("old", after.Add(TimeSpan.FromMinutes(1)))).Code);
     }
@@ -195,7 +194,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         new KeyspaceDescriptor { Name = keyspace, Partitioning = partitioning, Partitions = partitions }, Token);
 
     private async Task<IReadOnlyList<RangeDescriptor>> RangesAsync(string keyspace) =>
-        (await _cluster.Service<MetaCache>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges;
+        (await _cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges;
 
     private string? LeaderOf(RangeId range) =>
         Enumerable.Range(0, 3).Where(node => _cluster.Service<LocalRanges>(node).Find(range) is not null).Select(node => $"Silo_{node}").FirstOrDefault();

@@ -1,5 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
+using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Nodes;
 using GrainDb.Interfaces.Keys;
@@ -45,7 +46,7 @@ public sealed class WrongClockTests : IAsyncLifetime
             Assert.True(written > wrong);
             for (var reader = 0; reader < _clocks.Length; reader++)
                 Assert.Equal(written, (await _cluster.GetAsync(reader, Keyspace, $"k{node}")).Version);
-            Assert.Null(await _cluster.View(node).GetReadinessAsync(Token));
+            await AssertClockLetsServeAsync(node);
         }
     }
 
@@ -79,7 +80,7 @@ public sealed class WrongClockTests : IAsyncLifetime
 
         _clocks[off].Ahead = TimeSpan.FromSeconds(seconds);
 
-        await _cluster.UntilAsync(async () => await _cluster.View(off).GetReadinessAsync(Token) is { } reason && reason.Contains($"the wall clock of Silo_{off} is 90.", StringComparison.Ordinal));
+        await UntilOffBy90SecondsAsync(off);
         await _cluster.UntilAsync(() => Task.FromResult(Array.Exists(others, range.Leads)));
         foreach (var other in others)
         {
@@ -101,14 +102,25 @@ public sealed class WrongClockTests : IAsyncLifetime
         _clocks[1].Ahead = TimeSpan.FromSeconds(90);
         await _cluster.StartAgainAsync(1);
         await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<DatabaseMembership>(1).NotReady is null));
-        await _cluster.UntilAsync(async () => await _cluster.View(1).GetReadinessAsync(Token) is { } reason && reason.Contains("the wall clock of Silo_1 is 90.", StringComparison.Ordinal));
+        await UntilOffBy90SecondsAsync(1);
         var ready = _cluster.View(1).WaitUntilReadyAsync(Token);
         Assert.False(ready.IsCompleted);
 
         _clocks[1].Ahead = TimeSpan.Zero;
 
         await ready.WaitAsync(Hanging.Limit, Token);
-        Assert.Null(await _cluster.View(1).GetReadinessAsync(Token));
+        await AssertClockLetsServeAsync(1);
+    }
+
+    /// <summary>The figure is measured, and may be a little smaller.</summary>
+    private Task UntilOffBy90SecondsAsync(int node) => _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(Token) is { } reason
+        && (reason.Contains($"the wall clock of Silo_{node} is 90.", StringComparison.Ordinal) || reason.Contains($"the wall clock of Silo_{node} is 89.", StringComparison.Ordinal)));
+
+    /// <summary>Whatever its clock shows, a node is not ready while the meta range answers late.</summary>
+    private Task AssertClockLetsServeAsync(int node)
+    {
+        Assert.Null(_cluster.Service<ClockWatch>(node).WhyNotReady);
+        return _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(Token) is null);
     }
 
     private void SetAll(TimeSpan ahead) => Array.ForEach(_clocks, clock => clock.Ahead = ahead);

@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -12,7 +13,11 @@ public sealed class EventualKeysTests : IAsyncLifetime
     private readonly TestDirectory _directory = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions());
+    public async ValueTask InitializeAsync()
+    {
+        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions());
+        await _cluster.RefreshViewsAsync();
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -36,6 +41,7 @@ public sealed class EventualKeysTests : IAsyncLifetime
         for (var node = 0; node < 3; node++)
             await _cluster.StopAsync(node);
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_cluster.RestartAsync));
+        await _cluster.RefreshViewsAsync();
         for (var i = 0; i < 100; i++)
             Assert.Equal([$"v{i}"], await client.ValuesAsync((i + 2) % 3, $"k{i}"));
     }
@@ -65,7 +71,11 @@ public sealed class EventualKeysTests : IAsyncLifetime
 
         Assert.Equal(ErrorCode.UnsupportedForFamily, (await _cluster.PutAsync(0, "carts", "k", "v")).Failure!.Code);
         Assert.Equal(ErrorCode.UnsupportedForFamily, (await new EventualClient(_cluster, "default").PutAsync(0, "k", "v")).Failure!.Code);
-        Assert.Equal(ErrorCode.KeyspaceNotFound, (await new EventualClient(_cluster, "none").PutAsync(0, "k", "v")).Failure!.Code);
+
+        // Only the meta range can tell that there is no such keyspace. While it answers late, the request is unavailable.
+        Failure? missing = null;
+        await _cluster.UntilAsync(async () => (missing = (await new EventualClient(_cluster, "none").PutAsync(0, "k", "v")).Failure) is not { Code: ErrorCode.Unavailable });
+        Assert.Equal(ErrorCode.KeyspaceNotFound, missing!.Code);
     }
 
     [Fact]

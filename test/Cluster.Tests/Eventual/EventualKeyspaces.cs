@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
@@ -13,22 +14,29 @@ internal static class EventualKeyspaces
     {
         var wanted = new KeyspaceDescriptor { Name = name, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = partitions, Conflict = policy };
         await cluster.Keyspaces(0).CreateAsync(wanted, TestContext.Current.CancellationToken);
+        await cluster.RefreshViewsAsync();
         return new EventualClient(cluster, name);
     }
 
     /// <summary>Waits until all replicas of the keyspace take part and hold the same.</summary>
-    public static Task UntilAgreedAsync(this GrainDbCluster cluster, string keyspace, int node = 0) =>
-        cluster.UntilAsync(async () =>
+    /// <returns>What they reported then. Another look could lack a node that reports late.</returns>
+    public static async Task<IReadOnlyList<RangeStatus>> UntilAgreedAsync(this GrainDbCluster cluster, string keyspace, int node = 0)
+    {
+        IReadOnlyList<RangeStatus> ranges = [];
+        await cluster.UntilAsync(async () =>
         {
             try
             {
-                return (await cluster.View(node).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken.None)).All(HasAgreed);
+                ranges = await cluster.View(node).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken.None);
+                return ranges.All(HasAgreed);
             }
             catch (GrainDbException)
             {
                 return false; // the meta range has no leader for a moment
             }
         });
+        return ranges;
+    }
 
     /// <summary>One that nobody ever asked for anything is in memory nowhere.</summary>
     private static bool HasAgreed(RangeStatus range) =>

@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
@@ -31,6 +32,7 @@ public sealed class FallbackTests : IAsyncLifetime
         var sloppy = new KeyspaceDescriptor { Name = "sloppy", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = 16, Sloppy = true };
         foreach (var wanted in (KeyspaceDescriptor[])[sloppy, sloppy with { Name = "strict", Sloppy = false }])
             await _cluster.Keyspaces(0).CreateAsync(wanted, TestContext.Current.CancellationToken);
+        await _cluster.RefreshViewsAsync();
         var client = new EventualClient(_cluster, "sloppy");
         var strict = new EventualClient(_cluster, "strict");
         for (var i = 0; i < Keys; i++)
@@ -39,6 +41,7 @@ public sealed class FallbackTests : IAsyncLifetime
             Assert.Equal(["v"], await client.ValuesAsync((i + 1) % 4, $"k{i}", EventualLevel.All));
         }
 
+        await UntilHintsAsync(0); // a live replica that answers late gets a hint too
         await _cluster.KillAsync(_cluster.Nodes[3]);
         await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => !_cluster.Service<EventualTransport>(node).IsReachable("Silo_3"))));
         var hinted = 0;
@@ -61,11 +64,14 @@ public sealed class FallbackTests : IAsyncLifetime
         }
 
         Assert.True(refused > 0);
-        Assert.Equal(hinted, Enumerable.Range(0, 3).Sum(node => _cluster.Service<NodeHints>(node).Store!.Count));
+        await UntilHintsAsync(hinted);
         await _cluster.RestartAsync(3);
-        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => _cluster.Service<NodeHints>(node).Store!.Count == 0)));
+        await UntilHintsAsync(0);
         await _cluster.UntilAgreedAsync("sloppy");
         for (var i = 0; i < Keys; i++)
             Assert.Equal(["w"], await client.ValuesAsync(3, $"k{i}", EventualLevel.One));
     }
+
+    private Task UntilHintsAsync(int count) =>
+        _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).Sum(node => _cluster.Service<NodeHints>(node).Store!.Count) == count));
 }

@@ -1,11 +1,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Diagnostics.Metrics;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Cluster.Tests.Eventual;
 
@@ -16,9 +19,11 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
 
     private readonly TestDirectory _directory = new();
     private readonly Network _network = new();
+    private readonly RepairBytes _repairs = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(
+        _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true, (_, services) => services.AddSingleton<ILogger<EventualCare>>(_repairs));
 
     public async ValueTask DisposeAsync()
     {
@@ -28,11 +33,12 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_one_node_down_quorums_go_on_and_10_000_keys_converge_by_themselves_after_its_return()
+    public async Task With_one_node_down_quorums_go_on_and_all_keys_converge_by_themselves_after_its_return()
     {
+        var keys = Effort.Of(1_000, 10_000);
         var client = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);
         _cluster.Crash(2);
-        await ForAllAsync(10_000, async i =>
+        await ForAllAsync(keys, async i =>
         {
             Assert.Null((await client.PutAsync(i % 2, $"k{i}", $"v{i}")).Failure);
             if (i % 10 == 0)
@@ -41,8 +47,8 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         await _cluster.RestartAsync(2);
         var started = Stopwatch.GetTimestamp();
         await _cluster.UntilAgreedAsync("wide");
-        output.WriteLine($"10 000 keys converged {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s after the node's return");
-        Assert.Equal(["v9999"], await client.ValuesAsync(2, "k9999", EventualLevel.One));
+        output.WriteLine($"{keys} keys converged {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s after the node's return");
+        Assert.Equal([$"v{keys - 1}"], await client.ValuesAsync(2, $"k{keys - 1}", EventualLevel.One));
     }
 
     [Fact]
@@ -67,6 +73,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
             return failure.Outcome == Outcome.NotApplied;
         });
         await _cluster.RestartAsync(1);
+        await _cluster.RefreshViewsAsync();
         Assert.Null((await client.PutAsync(0, "k", "after")).Failure);
     }
 
@@ -98,9 +105,9 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         await enough.CancelAsync();
         await load;
         Assert.Empty(failures);
-        await _cluster.UntilAgreedAsync("busy");
+        var agreed = await _cluster.UntilAgreedAsync("busy");
         output.WriteLine($"{written} keys were written meanwhile");
-        Assert.Equal(written, (await _cluster.View(0).GetRangesAsync("busy", unhealthyOnly: false, CancellationToken.None)).Sum(range => range.Keys));
+        Assert.Equal(written, agreed.Sum(range => range.Keys));
     }
 
     [Fact]
@@ -110,8 +117,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         var client = await _cluster.CreateEventualAsync("single", ConflictPolicy.Siblings, partitions: 1);
         var value = new string('x', 500);
         await ForAllAsync(Keys, async i => Assert.Null((await client.PutAsync(i % 3, $"k{i}", value, EventualLevel.All)).Failure));
-        await _cluster.UntilAgreedAsync("single");
-        var full = (await _cluster.View(0).GetRangesAsync("single", unhealthyOnly: false, CancellationToken.None))[0].Bytes;
+        var full = (await _cluster.UntilAgreedAsync("single"))[0].Bytes;
         await _cluster.StopAsync(2);
         await ForAllAsync(Keys / 100, async i => Assert.Null((await client.PutAsync(0, $"k{i * 100}", "new", EventualLevel.One)).Failure));
         await _cluster.StopAsync(1);
@@ -119,12 +125,14 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         for (var node = 0; node < 3; node++)
             Directory.Delete(Path.Combine(_directory.Path, $"Silo_{node}", "hints"), recursive: true); // so that comparing has to find it
 
-        using var bytes = new RepairBytes("Silo_2", "Silo_1", "Silo_0");
+        var before = _repairs.Total;
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_cluster.RestartAsync));
         await _cluster.UntilAsync(async () => (await client.ValuesAsync(2, $"k{Keys - 100}", EventualLevel.One)).Length == 2);
         await _cluster.UntilAgreedAsync("single");
-        output.WriteLine($"{bytes.Total} bytes compared and moved for 1 % of {full} bytes: {100.0 * bytes.Total / full:F2} %");
-        Assert.InRange(bytes.Total, 1, full * 2 / 20); // two replicas lacked it
+        await _cluster.UntilAsync(() => Task.FromResult(_repairs.Total > before)); // a comparison counts when it has ended
+        var moved = _repairs.Total - before;
+        output.WriteLine($"{moved} bytes compared and moved for 1 % of {full} bytes: {100.0 * moved / full:F2} %");
+        Assert.InRange(moved, 1, full * 2 / 20); // two replicas lacked it
     }
 
     [Fact]
@@ -134,8 +142,11 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         var client = new EventualClient(_cluster, "sums") { Timeout = TimeSpan.FromSeconds(2) };
         await _cluster.CreateEventualAsync("sums", ConflictPolicy.Counter);
         var (repeated, done) = (0, 0);
+        var crashed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var load = ForAllAsync(Requests, async i =>
         {
+            if (i >= Requests / 2)
+                await crashed.Task; // the load must not end before the crash
             var stamp = new IdempotencyStamp($"request-{i}", (UInt128)i, default);
             await _cluster.UntilAsync(async () =>
             {
@@ -148,13 +159,14 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         });
         await _cluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref done) > Requests / 10));
         _cluster.Crash(2);
+        crashed.SetResult();
         await _cluster.UntilAsync(() => Task.FromResult(Volatile.Read(ref repeated) > Clients)); // a third of the requests needs that node
         await _cluster.RestartAsync(2);
         await load;
         output.WriteLine($"{repeated} requests were repeated");
         await _cluster.UntilAgreedAsync("sums");
         for (var counter = 0; counter < 5; counter++)
-            Assert.Equal(Enumerable.Range(0, Requests).Where(i => i % 5 == counter).Sum(i => 1 + i), await client.SumAsync(1, $"counter{counter}"));
+            Assert.Equal(Enumerable.Range(0, Requests).Where(i => i % 5 == counter).Sum(i => 1 + i), await new EventualClient(_cluster, "sums").SumAsync(1, $"counter{counter}"));
     }
 
     /// <summary>Many at a time.</summary>
@@ -168,32 +180,24 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         }).ToList());
     }
 
-    /// <summary>Bytes that comparisons of nodes moved.</summary>
-    private sealed class RepairBytes : IDisposable
+    /// <summary>Bytes that comparisons of this cluster moved, by its log. The metric also counts the other clusters of the process, whose nodes have the same names.</summary>
+    private sealed class RepairBytes : ILogger<EventualCare>
     {
-        private readonly MeterListener _listener = new();
-        private long _total;
+        private const int Compared = 2106;
 
-        public RepairBytes(params string[] nodes)
-        {
-            _listener.InstrumentPublished = (instrument, listener) =>
-            {
-                if (instrument.Name == "graindb.eventual.repair.bytes")
-                    listener.EnableMeasurementEvents(instrument);
-            };
-            _listener.SetMeasurementEventCallback<long>((_, measurement, tags, _) =>
-            {
-                foreach (var tag in tags)
-                {
-                    if (tag.Key == "node" && nodes.Contains(tag.Value))
-                        Interlocked.Add(ref _total, measurement);
-                }
-            });
-            _listener.Start();
-        }
+        private long _total;
 
         public long Total => Volatile.Read(ref _total);
 
-        public void Dispose() => _listener.Dispose();
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (eventId.Id == Compared && state is IEnumerable<KeyValuePair<string, object?>> figures)
+                Interlocked.Add(ref _total, figures.Where(figure => figure.Key.EndsWith("Bytes", StringComparison.Ordinal)).Sum(figure => (long)figure.Value!));
+        }
     }
 }

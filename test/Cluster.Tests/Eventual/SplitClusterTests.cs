@@ -1,4 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
@@ -35,7 +37,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
         await Task.WhenAll(Enumerable.Range(0, Keys).Select(async i =>
         {
             var context = (await client.GetAsync(0, $"k{i}", EventualLevel.One)).Context;
-            Assert.Null((await client.PutAsync(2, $"k{i}", "right", EventualLevel.One, context)).Failure);
+            var right = await client.PutAsync(2, $"k{i}", "right", EventualLevel.One, context);
+            Assert.Null(right.Failure);
+            Assert.True(_cluster.Service<HybridLogicalClock>(0).TryReceive(right.Version)); // the next write is the later one, also within one millisecond
             Assert.Null((await client.PutAsync(0, $"k{i}", "left", EventualLevel.One, context)).Failure);
         }));
         _network.Heal();
@@ -74,8 +78,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         await _cluster.RestartAsync(2);
 
         await _cluster.UntilAgreedAsync("wiped");
-        await _cluster.UntilAgreedAsync("wiped", node: 1); // to which the killed node, whose code runs on in this process, may still have an open way
-        var ranges = await _cluster.View(1).GetRangesAsync("wiped", unhealthyOnly: false, TestContext.Current.CancellationToken);
+        var ranges = await _cluster.UntilAgreedAsync("wiped", node: 1); // to which the killed node, whose code runs on in this process, may still have an open way
+        await _cluster.RefreshViewsAsync();
         Assert.All(ranges, range => Assert.Equal(2, range.Descriptor.Generation));
         Assert.All(ranges, range => Assert.All(range.Replicas, replica => Assert.Equal(ReplicaState.Member, replica.State)));
         for (var i = 0; i < Keys; i++)

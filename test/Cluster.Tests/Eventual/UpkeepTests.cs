@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -36,12 +37,13 @@ public sealed class UpkeepTests : IDisposable
         Assert.Null(await cluster.Keyspaces(1).GetAsync("cache", CancellationToken));
 
         // As a version left it that knew nothing of such keyspaces.
-        var meta = cluster.Service<MetaCache>(1);
+        var meta = cluster.Service<MetaRequests>(1);
         MetaSnapshot before;
         do
             before = await meta.RefreshAsync(CancellationToken);
         while (!await meta.TryChangeAsync(before, before.Catalog with { HadCache = false }, [], CancellationToken));
         await cluster.UntilAsync(async () => await FindCacheAsync(cluster) is not null);
+        await cluster.RefreshViewsAsync();
         Assert.Null((await new EventualClient(cluster, "cache").PutAsync(1, "k", "v", EventualLevel.All)).Failure);
     }
 
@@ -68,9 +70,8 @@ public sealed class UpkeepTests : IDisposable
             for (var i = 0; i < 20; i++)
                 Assert.Null((await client.PutAsync(i % 3, $"k{i}-{round}", $"v{i}", EventualLevel.All)).Failure);
             await cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => !cluster.Service<EventualHost>(node).Open.Any())));
-            Assert.All(
-                await cluster.View(0).GetRangesAsync("lazy", unhealthyOnly: false, CancellationToken),
-                range => Assert.All(range.Replicas, replica => Assert.Equal(ReplicaState.Idle, replica.State)));
+            await cluster.UntilAsync(async () =>
+                (await cluster.View(0).GetRangesAsync("lazy", unhealthyOnly: false, CancellationToken)).All(range => range.Replicas.All(replica => replica.State == ReplicaState.Idle)));
             for (var i = 0; i < 20; i++)
                 Assert.Equal([$"v{i}"], await client.ValuesAsync((i + 1) % 3, $"k{i}-{round}", EventualLevel.All));
         }
@@ -93,7 +94,7 @@ public sealed class UpkeepTests : IDisposable
         Assert.Equal(before.Generation + 1, after.Generation);
         Assert.NotEqual(before.On("Silo_2")!.Id, after.On("Silo_2")!.Id);
         Assert.Equal(before.On("Silo_1"), after.On("Silo_1"));
-        Assert.True(cluster.HasLogged(2, Broken) && cluster.HasLogged(2, Replacing));
+        await cluster.UntilAsync(() => Task.FromResult(cluster.HasLogged(2, Broken) && cluster.HasLogged(2, Replacing)));
         for (var i = 0; i < 100; i++)
             Assert.Single(await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
     }
@@ -110,8 +111,7 @@ public sealed class UpkeepTests : IDisposable
             Assert.Null((await client.DeleteAsync((i + 1) % 3, $"k{i}", EventualLevel.Quorum)).Failure);
         await cluster.UntilAsync(async () =>
             (await cluster.View(0).GetRangesAsync("short", unhealthyOnly: false, CancellationToken)).All(range => range.Replicas.All(replica => replica.Eventual is { Tombstones: 0, Epoch: > 0 })));
-        await cluster.UntilAgreedAsync("short");
-        Assert.Equal(10, (await cluster.View(0).GetRangesAsync("short", unhealthyOnly: false, CancellationToken)).Sum(range => range.Keys));
+        Assert.Equal(10, (await cluster.UntilAgreedAsync("short")).Sum(range => range.Keys));
         for (var i = 0; i < 40; i++)
             Assert.Equal(i < 30 ? 0 : 1, (await client.ValuesAsync(i % 3, $"k{i}")).Length);
     }

@@ -33,7 +33,7 @@ public sealed class NetworkTests : IAsyncLifetime
             await Node(asker, name).ReportAsync();
             return true;
         }
-        catch (OrleansException)
+        catch (Exception exception) when (exception is OrleansException or TimeoutException)
         {
             return false; // its request left on a connection that the healing broke
         }
@@ -76,6 +76,9 @@ public sealed class NetworkTests : IAsyncLifetime
         await AnswersAsync(0, "Silo_1");
         _network.Cut("Silo_0", "Silo_1", CutKind.Reset);
 
+        // The first request may leave on the connection that is just breaking, and get lost in silence.
+        var first = await Assert.ThrowsAnyAsync<Exception>(() => Node(0, "Silo_1").ReportAsync());
+        Assert.True(first is OrleansException or TimeoutException, first.ToString());
         await Assert.ThrowsAnyAsync<OrleansException>(() => Node(0, "Silo_1").ReportAsync().WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
         await AnswersAsync(0, "Silo_2");
 

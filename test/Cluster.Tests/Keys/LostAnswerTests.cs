@@ -8,7 +8,6 @@ namespace GrainDb.Cluster.Tests.Keys;
 /// <summary>A write whose leader died before it answered.</summary>
 public sealed class LostAnswerTests
 {
-    private static readonly TimeSpan Budget = TimeSpan.FromSeconds(10);
     private static readonly IdempotencyStamp Stamp = new("k", 1, default);
     private static readonly Failure Lost = Failure.Unknown(ErrorCode.OutcomeUnknown, "the leader is gone");
 
@@ -47,13 +46,6 @@ public sealed class LostAnswerTests
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "1"u8.ToArray(), "", default, null);
-        var running = _ranges.Keys.WriteAsync("wide", write, new WriteOptions(WriteLevel.Quorum, stamp), Budget, TestContext.Current.CancellationToken).AsTask();
-        while (!running.IsCompleted)
-        {
-            _ranges.Time.Advance(TimeSpan.FromMilliseconds(10));
-            await Task.Yield();
-        }
-
-        return await running;
+        return await _ranges.PassTimeAsync(_ranges.Keys.WriteAsync("wide", write, new WriteOptions(WriteLevel.Quorum, stamp), Hanging.Limit, TestContext.Current.CancellationToken).AsTask());
     }
 }

@@ -19,17 +19,17 @@ public sealed class HalfMadeKeyspaceTests
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
         await cluster.StopAsync(0);
 
-        await BeginAsync(cluster.Service<MetaCache>(1));
+        await BeginAsync(cluster.Service<MetaRequests>(1));
         await cluster.UntilAsync(async () => (await cluster.Keyspaces(2).GetAsync("half", TestContext.Current.CancellationToken)) is not null);
         Assert.Null((await cluster.PutAsync(1, "half", "k", "v")).Failure);
 
-        await BeginDeletingAsync(cluster.Service<MetaCache>(1));
+        await BeginDeletingAsync(cluster.Service<MetaRequests>(1));
         await cluster.UntilAsync(async () =>
-            (await cluster.Service<MetaCache>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("half") is null);
+            (await cluster.Service<MetaRequests>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("half") is null);
     }
 
     /// <summary>The first step of a creation, and no other.</summary>
-    private static async Task BeginAsync(MetaCache meta)
+    private static async Task BeginAsync(MetaRequests meta)
     {
         while (true)
         {
@@ -46,7 +46,7 @@ public sealed class HalfMadeKeyspaceTests
     }
 
     /// <summary>The first step of a deletion.</summary>
-    private static async Task BeginDeletingAsync(MetaCache meta)
+    private static async Task BeginDeletingAsync(MetaRequests meta)
     {
         while (true)
         {

@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
@@ -31,6 +32,7 @@ public sealed class NodesDownTests : IAsyncLifetime
     public async Task A_node_that_is_gone_gets_no_replicas_and_one_that_comes_back_gets_those_that_it_missed()
     {
         await _cluster.StopAsync(3);
+        await _cluster.RefreshViewsAsync();
         await CreateAsync("without", KeyspaceFamily.Strong);
         await CreateAsync("cachelike", KeyspaceFamily.Eventual);
         Assert.All(await RangesAsync("without"), range => Assert.DoesNotContain(Gone, range.Descriptor.Nodes));
@@ -38,6 +40,7 @@ public sealed class NodesDownTests : IAsyncLifetime
 
         // Two are up for three replicas: the third place is that of a node that is down.
         await _cluster.StopAsync(2);
+        await _cluster.RefreshViewsAsync();
         await CreateAsync("two", KeyspaceFamily.Strong);
         await CreateAsync("twocache", KeyspaceFamily.Eventual);
         Assert.Null((await _cluster.PutAsync(0, "two", "k", "v")).Failure);
@@ -73,7 +76,7 @@ public sealed class NodesDownTests : IAsyncLifetime
     /// <summary>The first step of a creation, at a time when other nodes were up than now: of each range two of three replicas are on nodes that are down.</summary>
     private async Task BeginOnNodesThatDieAsync(string name)
     {
-        var meta = _cluster.Service<MetaCache>(0);
+        var meta = _cluster.Service<MetaRequests>(0);
         var keyspace = Describe(name, KeyspaceFamily.Strong, factor: 3);
         bool isBegun;
         do

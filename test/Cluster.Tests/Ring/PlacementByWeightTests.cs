@@ -22,7 +22,7 @@ public sealed class PlacementByWeightTests
         await cluster.Keyspaces(0).CreateAsync(wide, TestContext.Current.CancellationToken);
 
         // Wake every range: where the activations really are is what counts, not what the descriptors wish.
-        var map = (await cluster.Service<MetaCache>(0).RefreshAsync(TestContext.Current.CancellationToken)).FindActive("wide")!;
+        var map = (await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken)).FindActive("wide")!;
         var asleep = Enumerable.Range(0, int.MaxValue).Select(number => $"key-{number}").DistinctBy(key => map.Find(map.RoutingKeyOf(Encoding.UTF8.GetBytes(key)).Span).Id).Take(Ranges).ToList();
         await cluster.UntilAsync(async () =>
         {

@@ -28,8 +28,10 @@ public sealed class ForecastTests
         for (var i = 0; i < Keys; i++)
             Assert.Null((await cluster.PutAsync(0, "shop", $"k{i}", "v")).Failure);
         var few = Assert.Single(await cluster.View(0).GetRangesAsync(keyspace: null, unhealthyOnly: false, CancellationToken), range => range.HasFewReplicas).Descriptor;
-        var ring = (await cluster.View(0).GetRingAsync(CancellationToken)).Regions.Single();
-        Assert.Equal(few.Nodes, ring.Nodes.Where(node => node.Holds is { Keys: >= Keys, KeysShare: > 0.5 }).Select(node => node.Name));
+
+        // A node that does not report in time shows no sizes.
+        await cluster.UntilAsync(async () => (await cluster.View(0).GetRingAsync(CancellationToken)).Regions.Single().Nodes
+            .Where(node => node.Holds is { Keys: >= Keys, KeysShare: > 0.5 }).Select(node => node.Name).SequenceEqual(few.Nodes, StringComparer.Ordinal));
         var home = cluster.Nodes.ToList().FindIndex(node => few.On(node.Name) is not null);
         var logged = cluster.Service<LocalRanges>(home).Find(few.Id)!.Replica.LoggedBytes;
         Assert.InRange(cluster.Service<NodeStorage>(home).EstimateBytes(few.Id), logged * 0.9, logged * 1.1); // as a crash would leave the files

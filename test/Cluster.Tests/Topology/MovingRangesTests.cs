@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -32,13 +33,13 @@ public sealed class MovingRangesTests : IAsyncLifetime
         var wanted = new KeyspaceDescriptor { Name = "shop", Partitioning = KeyspacePartitioning.Hash, Partitions = 6, ReplicationFactor = 3 };
         await _cluster.Keyspaces(0).CreateAsync(wanted, CancellationToken);
         _eventual = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);
+        await _cluster.UntilBalancedAsync(); // a write that meets a move may have an unknown outcome
+        await _cluster.RefreshViewsAsync();
         for (var i = 0; i < Keys; i++)
         {
             Assert.Null((await _cluster.PutAsync(i % 4, "shop", $"k{i}", $"v{i}")).Failure);
             Assert.Null((await _eventual.PutAsync(i % 4, $"k{i}", $"v{i}")).Failure);
         }
-
-        await _cluster.UntilBalancedAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -77,7 +78,8 @@ public sealed class MovingRangesTests : IAsyncLifetime
     public async Task A_plan_is_carried_out_as_it_was_shown_or_not_at_all()
     {
         var wish = new RingPlanRequest([], [], new Dictionary<string, double> { ["Silo_3"] = 3 });
-        var plan = await _cluster.View(0).PlanAsync(wish, CancellationToken);
+        RingPlanView plan = null!;
+        await _cluster.UntilAsync(async () => (plan = await _cluster.View(0).PlanAsync(wish, CancellationToken)).Moves.All(move => move.Bytes is not null)); // late nodes tell no sizes
         var outdated = await _cluster.View(0).PlanAsync(wish, CancellationToken);
         Assert.NotEmpty(plan.Moves);
         Assert.Equal((plan.Moves.Count, plan.Moves.Sum(move => move.Bytes!.Value)), (plan.Pairs.Sum(pair => pair.Ranges), plan.Pairs.Sum(pair => pair.Bytes)));
@@ -117,6 +119,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
 
     private async Task AssertAllThereAsync(int node)
     {
+        await _cluster.RefreshViewsAsync();
         for (var i = 0; i < Keys; i++)
         {
             Assert.Equal($"v{i}", Encoding.UTF8.GetString((await _cluster.GetAsync(node, "shop", $"k{i}")).Value.Span));
