@@ -7,6 +7,7 @@ using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Keys;
+using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Orders;
 
@@ -73,7 +74,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         var services = new SagaServiceRegistry([Service(http, isQuoted: isQuoted)]);
         var log = new SagaLog(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Service<IKeyValueStore>(0), cluster.Nodes.Service<SagaDefinitions>(0), services);
         var append = new SagaEffect.Append(0, [.. rows.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row))], SagaState.Of(definition, rows), null) { Scheduled = ["step"] };
-        Assert.Equal(SagaAppendOutcome.Appended, (await log.AppendAsync(append, TimeSpan.FromSeconds(10))).Outcome);
+        Assert.Equal(SagaAppendOutcome.Appended, (await log.AppendAsync(append, GrainDbCluster.Timeout)).Outcome);
 
         var call = Call(saga) with { StartedAt = startedAt };
         await Service(http, isQuoted: isQuoted).CallAsync(call, TestContext.Current.CancellationToken);
@@ -136,13 +137,17 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     [Fact]
     public async Task Of_a_call_that_is_not_answered_in_time_nobody_knows()
     {
+        var time = new FakeTimeProvider();
+        var call = Call(cluster.NewName("saga"));
         using var http = new Outside(async (_, cancellationToken) =>
         {
-            await Task.Delay(Timeout.Infinite, cancellationToken);
+            time.Advance(call.Timeout); // the time ends while the service has the request, not while the records are read
+            await Task.Delay(Hanging.Limit, cancellationToken);
             return Answer(200, "");
         });
-        var result = await Service(http).CallAsync(Call(cluster.NewName("saga")) with { Timeout = TimeSpan.FromMilliseconds(500) }, TestContext.Current.CancellationToken);
-        Assert.Equal(SagaCallStatus.Unknown, result.Status);
+        var service = new HttpSagaService(Options, new HashSet<string> { SagaHttpOptions.TargetOf(Options.Url) }, http.Invoker, Records(0), Forms(0), time);
+        var result = await service.CallAsync(call, TestContext.Current.CancellationToken);
+        Assert.Equal((SagaCallStatus.Unknown, 1), (result.Status, http.Requests.Count));
     }
 
     [Fact]
@@ -168,7 +173,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     {
         using var caller = new HttpCaller();
         using var listener = new HttpListener();
-        var port = FreePort();
+        var port = TestPorts.Take();
         var url = new Uri($"http://127.0.0.1:{port}/calls/");
         var options = Options with { Url = url };
         var service = new HttpSagaService(options, new HashSet<string> { SagaHttpOptions.TargetOf(url) }, caller.Invoker, Records(0), Forms(0), TimeProvider.System);
@@ -177,7 +182,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         listener.Prefixes.Add(url.ToString());
         listener.Start();
         var called = service.CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
-        var context = await listener.GetContextAsync().WaitAsync(TestContext.Current.CancellationToken);
+        var context = await listener.GetContextAsync().WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         context.Response.Redirect($"http://127.0.0.1:{port}/elsewhere");
         context.Response.Close();
 
@@ -196,13 +201,6 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     private HttpCallRecords Records(int node) => new(cluster.Nodes.Service<Participant>(node));
 
     private static HttpResponseMessage Answer(int status, string body) => new((HttpStatusCode)status) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
-
-    private static int FreePort()
-    {
-        using var listener = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     /// <summary>The world outside.</summary>
     private sealed class Outside : HttpMessageHandler

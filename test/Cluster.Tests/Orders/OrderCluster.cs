@@ -14,8 +14,6 @@ namespace GrainDb.Cluster.Tests.Orders;
 /// <summary>Three nodes, and the services of the order workflow on each, called as the engine of sagas calls them.</summary>
 public sealed class OrderCluster : IAsyncLifetime
 {
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
-
     private readonly TestDirectory _directory = new();
     private int _names;
 
@@ -29,7 +27,8 @@ public sealed class OrderCluster : IAsyncLifetime
 
     private Network Network { get; } = new();
 
-    public async ValueTask InitializeAsync() =>
+    public async ValueTask InitializeAsync()
+    {
         Nodes = await GrainDbCluster.StartAsync(
             _directory,
             [1, 1, 1],
@@ -37,6 +36,11 @@ public sealed class OrderCluster : IAsyncLifetime
             Network,
             BuriesFast,
             (_, services) => services.AddSingleton<ISagaService>(provider => new FailingRefunds(new PaymentService(provider.GetRequiredService<Participant>()), Bank)));
+
+        // Nodes store the built-in definition in the background, and may be ready before that.
+        await Nodes.UntilAsync(async () =>
+            (await Sagas(0).FindDefinitionAsync(ProcessOrder.DefinitionName, ProcessOrder.Definition.Version, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)).Failure is null);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -63,7 +67,7 @@ public sealed class OrderCluster : IAsyncLifetime
         Service(node, service).CallAsync(Call(action, saga, isUndo, input), TestContext.Current.CancellationToken);
 
     internal static SagaCall Call(string action, string saga, bool isUndo, object input) =>
-        new(saga, "step", action, isUndo, JsonSerializer.SerializeToElement(input, SagaJson.Options), Attempt: 1, CallTimeout);
+        new(saga, "step", action, isUndo, JsonSerializer.SerializeToElement(input, SagaJson.Options), Attempt: 1, GrainDbCluster.Timeout);
 
     internal async Task SetStockAsync(string sku, long available, string price = "1.00")
     {

@@ -20,8 +20,6 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
         ]}
         """;
 
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(30);
-
     [Fact]
     public async Task An_order_that_can_be_filled_and_paid_is_completed_with_stock_money_and_shipment_in_step()
     {
@@ -190,7 +188,7 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
     private async Task<SagaView> EndAsync(string order)
     {
-        var saga = await FindAsync(order, Wait);
+        var saga = await FindAsync(order, Hanging.Limit);
         Assert.True(saga.Summary.HasEnded, saga.Summary.ToString());
         return saga;
     }

@@ -110,15 +110,15 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     public async Task Sixty_four_who_meet_at_one_article_and_one_account_all_get_on()
     {
         const int Clients = 64;
-        const int Each = 8;
+        var each = Effort.Of(4, 8);
         var (apple, account) = (cluster.NewName("apple"), cluster.NewName("account"));
-        await cluster.SetStockAsync(apple, (Clients * Each) - 100);
-        await cluster.SetBalanceAsync(account, $"{(Clients * Each) - 200}");
+        await cluster.SetStockAsync(apple, (Clients * each) - 100);
+        await cluster.SetBalanceAsync(account, $"{(Clients * each) - 200}");
 
         var results = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
         {
             var completed = (Reserved: 0, Charged: 0);
-            for (var i = 0; i < Each; i++)
+            for (var i = 0; i < each; i++)
             {
                 var saga = cluster.NewName("saga");
                 var reserved = await cluster.ReserveAsync(client % 3, saga, isUndo: false, (apple, 1));
@@ -130,7 +130,7 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
             return completed;
         }));
 
-        Assert.Equal(((Clients * Each) - 100, (Clients * Each) - 200), (results.Sum(result => result.Reserved), results.Sum(result => result.Charged)));
+        Assert.Equal(((Clients * each) - 100, (Clients * each) - 200), (results.Sum(result => result.Reserved), results.Sum(result => result.Charged)));
         Assert.Equal((0, "0.00"), (await cluster.StockAsync(apple), await cluster.BalanceAsync(account)));
     }
 

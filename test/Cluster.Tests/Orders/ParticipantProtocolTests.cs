@@ -16,7 +16,7 @@ namespace GrainDb.Cluster.Tests.Orders;
 
 /// <summary>
 /// Whatever calls of a step come, however often, in whatever order and from whichever node, they make at most one effect, and an effect that is undone is gone. Every
-/// sequence of up to four is tried, and many that run at once.
+/// sequence of up to three is tried (four in the long form), and many that run at once.
 /// </summary>
 public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixture<OrderCluster>
 {
@@ -33,7 +33,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
     }
 
     [Fact]
-    public async Task Every_sequence_of_four_calls_ends_as_the_model_says()
+    public async Task Every_short_sequence_of_calls_ends_as_the_model_says()
     {
         var sku = cluster.NewName("article");
         await cluster.SetStockAsync(sku, Stock);
@@ -43,10 +43,10 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
             from second in happenings
             from third in happenings
             from fourth in happenings
-            select new[] { first, second, third, fourth };
+            select new[] { first, second, third, fourth }.Take(Effort.Of(3, 4)).ToArray();
 
         var expected = (long)Stock;
-        foreach (var sequence in sequences)
+        foreach (var sequence in sequences.DistinctBy(calls => string.Join(' ', calls)))
         {
             var (saga, model) = (cluster.NewName("saga"), new StepModel());
             for (var i = 0; i < sequence.Length; i++)
@@ -124,7 +124,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                 var taken = before - await cluster.StockAsync(sku);
                 Assert.True((mayStand && taken == Taken) || (mayBeGone && taken == 0), $"{string.Join(' ', happenings)}: done {done}, taken {taken}");
             },
-            iter: 100,
+            iter: Effort.Of(30, 100),
             threads: 1);
     }
 
@@ -158,7 +158,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
 
                 Assert.Equal((stock, money), (await cluster.StockAsync(sku), Hundredths(await cluster.BalanceAsync(account))));
             },
-            iter: 25,
+            iter: Effort.Of(6, 25),
             threads: 1);
     }
 

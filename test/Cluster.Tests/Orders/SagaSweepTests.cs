@@ -29,7 +29,12 @@ public sealed class SagaSweepTests(OrderCluster cluster) : IClassFixture<OrderCl
         var history = await HistoryAsync(order);
         Assert.Null(history.Failure);
 
-        await SweepAsync(DateTimeOffset.UtcNow + (2 * Retention));
+        // A round leaves a range that is between two leaders to the next round.
+        await cluster.Nodes.UntilAsync(async () =>
+        {
+            await SweepAsync(DateTimeOffset.UtcNow + (2 * Retention));
+            return (await FindAsync(order)).Failure is not null;
+        });
 
         Assert.Equal(ErrorCode.SagaNotFound, (await FindAsync(order)).Failure!.Code);
         Assert.Equal(ErrorCode.SagaNotFound, (await HistoryAsync(order)).Failure!.Code);
@@ -74,7 +79,7 @@ public sealed class SagaSweepTests(OrderCluster cluster) : IClassFixture<OrderCl
     {
         var input = JsonSerializer.SerializeToUtf8Bytes(new { customer = "Ada", lines = new[] { new { sku, quantity = 1 } }, payment = new { account } });
         Assert.Null((await cluster.Sagas(0).StartAsync(new SagaStart(order, ProcessOrder.DefinitionName, null, input), GrainDbCluster.Timeout, Cancellation)).Failure);
-        var answer = await cluster.Sagas(1).FindAsync(order, TimeSpan.FromSeconds(30), GrainDbCluster.Timeout, Cancellation);
+        var answer = await cluster.Sagas(1).FindAsync(order, Hanging.Limit, GrainDbCluster.Timeout, Cancellation);
         Assert.True(answer.Saga!.Summary.HasEnded);
         return answer.Saga;
     }

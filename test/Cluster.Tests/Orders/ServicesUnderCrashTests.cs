@@ -9,6 +9,8 @@ public sealed class ServicesUnderCrashTests : IAsyncLifetime
     private const int Clients = 8;
     private const int Victim = 2;
 
+    private static readonly int OrdersPerPhase = Effort.Of(40, 100);
+
     private readonly OrderCluster _cluster = new() { BuriesFast = true };
     private int _ended;
     private volatile bool _stopped;
@@ -20,21 +22,21 @@ public sealed class ServicesUnderCrashTests : IAsyncLifetime
     [Fact]
     public async Task Stock_and_money_are_conserved_while_a_node_is_killed_and_comes_back()
     {
-        await _cluster.SetStockAsync("a", 100, "1.00");
+        await _cluster.SetStockAsync("a", OrdersPerPhase, "1.00");
         await _cluster.SetStockAsync("b", 1_000_000, "1.00");
         await _cluster.SetBalanceAsync("rich", "1000000");
         await _cluster.SetBalanceAsync("poor", "20");
         var clients = Enumerable.Range(0, Clients).Select(RunAsync).ToList();
-        await ProgressAsync(100);
+        await ProgressAsync(OrdersPerPhase);
 
         _cluster.Nodes.Crash(Victim);
-        await ProgressAsync(100);
+        await ProgressAsync(OrdersPerPhase);
         await _cluster.Nodes.RestartAsync(Victim);
-        await ProgressAsync(100);
+        await ProgressAsync(OrdersPerPhase);
         _stopped = true;
 
         var kept = (await Task.WhenAll(clients)).SelectMany(order => order).ToList();
-        Assert.Equal(100 - kept.Count(order => order.Sku == "a"), await _cluster.StockAsync("a", Victim));
+        Assert.Equal(OrdersPerPhase - kept.Count(order => order.Sku == "a"), await _cluster.StockAsync("a", Victim));
         Assert.Equal(1_000_000 - kept.Count(order => order.Sku == "b"), await _cluster.StockAsync("b", Victim));
         Assert.Equal($"{1_000_000 - kept.Count(order => order.Account == "rich")}.00", await _cluster.BalanceAsync("rich", Victim));
         Assert.Equal($"{20 - kept.Count(order => order.Account == "poor")}.00", await _cluster.BalanceAsync("poor", Victim));

@@ -44,13 +44,13 @@ public sealed class LostNodeTests : IAsyncLifetime
             return null;
         };
         await _client.StartAsync(2, "killed", "four");
-        await entered.Task;
+        await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
 
         _cluster.Crash(2);
 
         var saga = await _client.EndAsync(0, "killed");
         Assert.Equal("completed", saga.Summary.Status);
-        Assert.Equal(2, _service.Calls.Count(call => call == "killed/second"));
+        Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 3); // both nodes that are left may activate it while the membership changes
         Assert.Single(await _client.HistoryAsync(1, "killed"), row => row == "stepScheduled second");
     }
 
@@ -65,8 +65,12 @@ public sealed class LostNodeTests : IAsyncLifetime
             return null;
         };
         await _client.StartAsync(2, "waited-for", "four");
-        await entered.Task;
-        var waiting = _cluster.Service<IGrainFactory>(0).GetGrain<ISagaGrain>("waited-for").WaitAsync(int.MaxValue, SagaClient.Wait, TestContext.Current.CancellationToken);
+        await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+        var grain = _cluster.Service<IGrainFactory>(0).GetGrain<ISagaGrain>("waited-for");
+        var waiting = grain.WaitAsync(int.MaxValue, SagaClient.Wait, TestContext.Current.CancellationToken);
+
+        // The call must be at the node before that stops. This one follows it over the same connection.
+        Assert.Null((await grain.WaitAsync(0, TimeSpan.Zero, TestContext.Current.CancellationToken)).Failure);
 
         await _cluster.StopAsync(2);
 

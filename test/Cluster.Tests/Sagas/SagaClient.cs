@@ -46,7 +46,7 @@ internal sealed class SagaClient(GrainDbCluster cluster)
     /// <summary>The saga when it has ended.</summary>
     public async Task<SagaView> EndAsync(int node, string id)
     {
-        var answer = await cluster.Sagas(node).FindAsync(id, Wait, GrainDbCluster.Timeout, Cancellation);
+        var answer = await cluster.Sagas(node).FindAsync(id, Hanging.Limit, GrainDbCluster.Timeout, Cancellation);
         Assert.Null(answer.Failure);
         Assert.True(answer.Saga!.Summary.HasEnded, $"{answer.Saga.Summary}");
         return answer.Saga;

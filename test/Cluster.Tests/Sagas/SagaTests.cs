@@ -124,7 +124,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         var (entered, go) = (new TaskCompletionSource(), new TaskCompletionSource());
         _service.Scripts["second"] = Once("before", Gate(entered, go));
         await _client.StartAsync(0, "before", "four");
-        await entered.Task;
+        await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         Assert.Null((await _client.ActAsync(1, "before", SagaCommandKind.Cancel)).Failure);
         Assert.Null((await _client.ActAsync(2, "before", SagaCommandKind.Cancel)).Failure);
         go.SetResult();
@@ -133,7 +133,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         (entered, go) = (new TaskCompletionSource(), new TaskCompletionSource());
         _service.Scripts["last"] = Once("after", Gate(entered, go));
         await _client.StartAsync(0, "after", "four");
-        await entered.Task;
+        await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         Assert.Equal(ErrorCode.SagaPastPivot, (await _client.ActAsync(1, "after", SagaCommandKind.Cancel)).Failure!.Code);
         go.SetResult();
         Assert.Equal("completed", (await _client.EndAsync(0, "after")).Summary.Status);
@@ -162,7 +162,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         var (entered, go) = (new TaskCompletionSource(), new TaskCompletionSource());
         _service.Scripts["first"] = Once("paused", Gate(entered, go));
         await _client.StartAsync(0, "paused", "four");
-        await entered.Task;
+        await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         var stamp = new IdempotencyStamp("pause-once", 1, default);
         Assert.Null((await _client.ActAsync(1, "paused", SagaCommandKind.Pause, stamp: stamp)).Failure);
         go.SetResult();

@@ -1,7 +1,13 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Transactions;
 
@@ -11,8 +17,11 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
     private readonly TestDirectory _directory = new();
     private readonly Network _network = new();
     private GrainDbCluster _cluster = null!;
+    private volatile bool _recovers;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(
+        _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true,
+        (_, services) => services.AddSingleton<ITransactionRecovery>(provider => new GatedRecovery(provider.GetRequiredService<RecoveryReports>(), () => _recovers)));
 
     public async ValueTask DisposeAsync()
     {
@@ -31,12 +40,16 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
         // A node that leads neither prefers none as the anchor, and takes the first; of the commit it tells nobody.
         string[] leaders = [await anchor.LeaderOfAsync("a"), await other.LeaderOfAsync("a")];
         var node = Enumerable.Range(0, 3).First(node => !leaders.Contains($"Silo_{node}"));
-        _cluster.Service<GatedDecisions>(node).KeepsResolutions = true;
+        var gate = _cluster.Service<GatedDecisions>(node);
+        gate.KeepsResolutions = true;
         var transaction = await anchor.BeginAsync(node);
         await anchor.WriteAsync(node, transaction, "a", "after");
         await other.WriteAsync(node, transaction, "a", "after");
         Assert.Null((await anchor.CommitAsync(node, transaction)).Failure);
-        Assert.Equal((1, 1), Open());
+        await gate.Came.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+        await _cluster.UntilAsync(() => Task.FromResult(Open() == (1, 1)));
+        gate.KeepsResolutions = false; // the node may come to lead the anchor
+        _recovers = true;
 
         await _cluster.Keyspaces(0).DeleteAsync("anchor", TestContext.Current.CancellationToken);
 
@@ -49,5 +62,21 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
     {
         var leaders = Enumerable.Range(0, 3).SelectMany(node => _cluster.Service<LocalRanges>(node).All).ToList();
         return (leaders.Sum(leader => leader.Decisions.Undecided), leaders.Sum(leader => leader.Decisions.Unsettled));
+    }
+
+    /// <summary>Keeps leaders from finishing a commit by themselves, as they do after an election or some seconds.</summary>
+    private sealed class GatedRecovery(RecoveryReports reports, Func<bool> isOpen) : ITransactionRecovery
+    {
+        public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared)
+        {
+            if (isOpen())
+                reports.Recover(transaction, participants, deadline, prepared);
+        }
+
+        public void Finish(Resolution resolution, RangeId[] others, RangeId anchor)
+        {
+            if (isOpen())
+                reports.Finish(resolution, others, anchor);
+        }
     }
 }

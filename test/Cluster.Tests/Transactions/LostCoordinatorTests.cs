@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
@@ -67,9 +68,9 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         // The node is declared dead after a while; then the answer is certain, long before the deadline.
         var answer = await _cluster.Transactions(0).CommitAsync(transaction, null, TimeSpan.FromSeconds(60), CancellationToken.None);
         Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (answer.Failure!.Code, answer.Failure.Outcome));
-        Assert.Equal("before", await _client.GetAsync(0, "a"));
+        Assert.Equal("before", await ReadAsync(0, "a"));
         await _cluster.UntilAsync(async () => (await _client.FindAsync(1, transaction))!.Status == TransactionStatus.Aborted);
-        Assert.Equal(TransactionStatus.Aborted, (await _client.FindAsync(0, transaction))!.Status);
+        Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(0, transaction)).Status);
     }
 
     /// <summary>Node 2 commits up to its closed gate, and is killed there.</summary>
@@ -87,17 +88,25 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
     /// <summary>Readers through the other nodes see one state of all keys. How soon, the model of the engine's tests says.</summary>
     private async Task AssertSeenAsync(string expected)
     {
-        var values = await Task.WhenAll(Keys.SelectMany(key => new[] { _client.GetAsync(0, key), _client.GetAsync(1, key) }));
+        var values = await Task.WhenAll(Keys.SelectMany(key => new[] { ReadAsync(0, key), ReadAsync(1, key) }));
         Assert.All(values, value => Assert.Equal(expected, value));
         Assert.Equal(Keys.Select(key => $"{key}={expected}"), await _client.ScanAsync(0, await _client.BeginAsync(0)));
+    }
+
+    /// <summary>One read, with time for the node's burial, an election and the recovery of the transaction.</summary>
+    private async Task<string> ReadAsync(int node, string key)
+    {
+        var read = await _cluster.Keys(node).ReadAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), default, default, Hanging.Limit, TestContext.Current.CancellationToken);
+        Assert.Null(read.Failure);
+        return Encoding.UTF8.GetString(read.Value.Span);
     }
 
     private async Task AssertFoundAsync(TransactionId transaction, TransactionStatus status)
     {
         for (var node = 0; node < 2; node++)
         {
-            var view = await _client.FindAsync(node, transaction);
-            Assert.Equal(status, view!.Status);
+            var view = await _client.KnownAsync(node, transaction);
+            Assert.Equal(status, view.Status);
         }
 
         var again = await _client.CommitAsync(1, transaction);

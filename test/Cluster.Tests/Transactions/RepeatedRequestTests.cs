@@ -63,7 +63,8 @@ public sealed class RepeatedRequestTests : IAsyncLifetime
         var leader = int.Parse((await _client.LeaderOfAsync(key))["Silo_".Length..], System.Globalization.CultureInfo.InvariantCulture);
         _cluster.Crash(leader);
         int[] left = [.. Enumerable.Range(0, 3).Where(node => node != leader)];
-        await _cluster.UntilAsync(async () => (await _cluster.GetAsync(left[0], "repeated", key)).Failure is null);
+        foreach (var survivor in left)
+            await _cluster.UntilAsync(async () => (await _cluster.GetAsync(survivor, "repeated", key)).Failure is null);
         var again = await Task.WhenAll(Enumerable.Range(0, Times).Select(time => send(left[time % 2])));
 
         Assert.Single(first.Concat(again).Distinct());

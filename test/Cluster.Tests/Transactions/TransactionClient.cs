@@ -52,6 +52,14 @@ internal sealed class TransactionClient(GrainDbCluster cluster, string keyspace)
     public Task<TransactionView?> FindAsync(int node, TransactionId transaction) =>
         cluster.Transactions(node).FindAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None);
 
+    /// <summary>The first answer that is not "unknown". A node says that while the coordinator is slow to answer, or a range has no leader.</summary>
+    public async Task<TransactionView> KnownAsync(int node, TransactionId transaction)
+    {
+        TransactionView? view = null;
+        await cluster.UntilAsync(async () => (view = await FindAsync(node, transaction)) is not { Status: TransactionStatus.Unknown });
+        return Assert.IsType<TransactionView>(view);
+    }
+
     public async Task<TransactResult> TransactAsync(int node, TransactRequest request) =>
         await cluster.Transactions(node).TransactAsync(request, GrainDbCluster.Timeout, CancellationToken.None);
 
@@ -69,7 +77,14 @@ internal sealed class TransactionClient(GrainDbCluster cluster, string keyspace)
     public async Task<string> LeaderOfAsync(string key)
     {
         var location = await cluster.View(0).LocateAsync(keyspace, Encoding.UTF8.GetBytes(key), 3, CancellationToken.None);
-        return (await cluster.View(0).GetRangeAsync(new RangeId(location.Range), CancellationToken.None)).Leader ?? "nobody";
+        string? leader = null;
+        await cluster.UntilAsync(async () =>
+        {
+            await cluster.GetAsync(0, keyspace, key); // a range without a leader gets one when it is asked
+            leader = (await cluster.View(0).GetRangeAsync(new RangeId(location.Range), CancellationToken.None)).Leader;
+            return leader is not null;
+        });
+        return leader!;
     }
 
     public TransactWrite Write(string key, string value) => new(keyspace, Put(key, value), null);

@@ -7,7 +7,6 @@ namespace GrainDb.Cluster.Tests.Transactions;
 /// <summary>Two doctors are on call, in ranges of their own; each leaves if it sees the other one there, both at once.</summary>
 public sealed class WriteSkewTests : IAsyncLifetime
 {
-    private const int Tries = 1_000;
     private const int AtOnce = 8;
 
     private readonly TestDirectory _directory = new();
@@ -27,7 +26,7 @@ public sealed class WriteSkewTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Serializable_transactions_never_skew() => Assert.Equal(0, await SkewsAsync(IsolationLevel.Serializable, Tries));
+    public async Task Serializable_transactions_never_skew() => Assert.Equal(0, await SkewsAsync(IsolationLevel.Serializable, Effort.Of(100, 1_000)));
 
     /// <summary>It is permitted, and happens whenever both read before either commits.</summary>
     [Fact]
