@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154,SC2317 # .ci/run has the variables, and its `check` calls the functions
 # Part of .ci/run: tries a running cluster, three nodes in one process, on a free port and an empty directory.
 
-ready_seconds=60
+ready_seconds=180
+load_seconds=8 # a load fails if nothing gets through in its time, and a busy machine can stand still for five seconds
 stop_seconds=20
 loadtool=test/Tools/LoadTool/bin/$configuration/net10.0/loadtool
 server=
@@ -57,10 +58,11 @@ load_sample() {
 
 survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged write read back
     local history=$scratch/history.jsonl i
-    "$loadtool" record --endpoints "$endpoint" --history "$history" --duration 20s --max-writes 100000 &
+    "$loadtool" record --endpoints "$endpoint" --history "$history" --duration "${ready_seconds}s" --max-writes 100000 &
     recorder=$!
-    for ((i = 0; i < 100; i++)); do
+    for ((i = 0; i < ready_seconds * 10; i++)); do
         [ ! -f "$history" ] || [ "$(grep -c '"type":"ack"' "$history")" -lt 2000 ] || break
+        kill -0 "$recorder" 2>/dev/null || break
         sleep 0.1
     done
     kill -KILL "$server"
@@ -87,12 +89,12 @@ if check "a cluster starts" start_server; then
     if command -v curl >/dev/null; then
         check "sample data set" load_sample || true
         check "tour" docs/tour.sh "$endpoint" || true
-        check "a bank loses no money" dotnet run docs/samples/bank/bank.cs -- --url "$endpoint" --seconds 5 || true
+        check "a bank loses no money" dotnet run docs/samples/bank/bank.cs -- --url "$endpoint" --seconds "$load_seconds" || true
     else
         skip "sample data set and tour: no curl, and it cannot be installed"
     fi
-    check "transfers within a range keep the sum" "$loadtool" run --endpoints "$endpoint" --workload transfer --ranges 1 --duration 3s --warmup 1s || true
-    check "transfers across ranges keep the sum" "$loadtool" run --endpoints "$endpoint" --workload transfer --ranges 2 --duration 3s --warmup 1s || true
+    check "transfers within a range keep the sum" "$loadtool" run --endpoints "$endpoint" --workload transfer --ranges 1 --duration "${load_seconds}s" --warmup 1s || true
+    check "transfers across ranges keep the sum" "$loadtool" run --endpoints "$endpoint" --workload transfer --ranges 2 --duration "${load_seconds}s" --warmup 1s || true
     check "64 clients race for one key" "$loadtool" race --endpoints "$endpoint" --clients 64 --attempts 10000 || true
     check "acknowledged writes survive kill -9" survives_kill || true
     [ -z "$server" ] || check "SIGTERM drains and exits 0" drains || true

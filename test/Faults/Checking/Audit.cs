@@ -88,9 +88,10 @@ internal sealed class Audit(FaultCluster cluster, History history)
                     throw new InvalidOperationException($"{node.Name} does not answer {path} after {Hanging.Limit.TotalSeconds} s: {await answer.Content.ReadAsStringAsync(cancellationToken)}");
                 answer.Dispose();
             }
-            catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested && waited.Elapsed < Hanging.Limit)
+            catch (Exception exception) when (NoAnswer.Is(exception, cancellationToken) && waited.Elapsed < Hanging.Limit)
             {
                 answer?.Dispose();
+                await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
             }
 
             await Task.Delay(100, cancellationToken); // between two questions to another process

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
+using GrainDb.Faults.Recording;
 
 namespace GrainDb.Faults.Clusters;
 
@@ -24,6 +25,8 @@ internal sealed class FaultCluster : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graindb-faults-");
     private readonly string _bootstrap;
     private readonly List<ClusterNode> _gone = [];
+    private readonly HttpClient _polling = new() { Timeout = QuestionPatience };
+    private readonly SemaphoreSlim _restarting = new(1);
     private IReadOnlyList<ClusterNode> _nodes;
 
     private FaultCluster(int nodes, INodeNetwork network)
@@ -36,8 +39,8 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <summary>Those that belong to the cluster.</summary>
     public IReadOnlyList<ClusterNode> Nodes => _nodes;
 
-    /// <summary>For questions to the nodes; what clients do has its own.</summary>
-    public HttpClient Http { get; } = new() { Timeout = QuestionPatience };
+    /// <summary>For requests to the nodes that must not fail; what clients do has its own.</summary>
+    public HttpClient Http { get; } = ClientPatience.Unhurried.NewHttpClient();
 
     /// <summary>Starts the nodes and creates the keyspace.</summary>
     /// <param name="nodes">How many.</param>
@@ -120,33 +123,44 @@ internal sealed class FaultCluster : IAsyncDisposable
     public async Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, string keyspace, CancellationToken cancellationToken) =>
         (await AskAsync<RangeSightList>(through, $"/v1/ranges?keyspace={keyspace}", cancellationToken))?.Ranges;
 
+    /// <summary>Waits until a node that runs shows every range of the keyspace with a leader.</summary>
+    public async Task<IReadOnlyList<RangeSight>> LedRangesAsync(CancellationToken cancellationToken)
+    {
+        var waited = System.Diagnostics.Stopwatch.StartNew();
+        while (waited.Elapsed < Hanging.Limit)
+        {
+            if (await LookAsync(Nodes.First(node => node.IsRunning), cancellationToken) is { } ranges && ranges.All(range => range.Leader is not null))
+                return ranges;
+            await Task.Delay(50, cancellationToken); // between two questions to other processes
+        }
+
+        throw new TimeoutException("some range has no leader");
+    }
+
     /// <summary>The node that leads most ranges.</summary>
     public async Task<ClusterNode> LeaderAsync(CancellationToken cancellationToken)
     {
-        foreach (var node in Nodes.Where(node => node.IsRunning))
-        {
-            if (await LookAsync(node, cancellationToken) is { } ranges && ranges.Any(range => range.Leader is not null))
-            {
-                var name = ranges.Where(range => range.Leader is not null).CountBy(range => range.Leader!).MaxBy(pair => pair.Value).Key;
-                return Nodes.Single(candidate => candidate.Name == name);
-            }
-        }
-
-        throw new InvalidOperationException("nobody leads anything");
+        var name = (await LedRangesAsync(cancellationToken)).CountBy(range => range.Leader!).MaxBy(pair => pair.Value).Key;
+        return Nodes.Single(node => node.Name == name);
     }
 
     /// <summary>
-    /// Waits until every range has a leader and all its replicas take part and hold the whole log. All nodes are meant to run.
+    /// Waits until every range has a leader and all its replicas take part and hold the whole log. All nodes are meant to run. Each range may show that at
+    /// another look: under load it is chance whether no record is on its way in any of them.
     /// </summary>
     /// <returns>Null, or what was still missing when the time was up.</returns>
     public async Task<string?> WholeAsync(CancellationToken cancellationToken)
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
+        var whole = new HashSet<long>();
         while (true)
         {
-            StartAgainWhoWasDeclaredDead();
+            if (Nodes.Any(node => !node.IsRunning))
+                whole.Clear();
+            await StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
             var ranges = await LookAsync(Nodes.First(node => node.IsRunning), cancellationToken);
-            var missing = ranges is null ? "no answer" : string.Join("; ", ranges.Where(range => !range.IsWhole(ReplicationFactor)).Select(range => range.ToString()));
+            whole.UnionWith((ranges ?? []).Where(range => range.IsWhole(ReplicationFactor)).Select(range => range.Id));
+            var missing = ranges is null ? "no answer" : string.Join("; ", ranges.Where(range => !whole.Contains(range.Id)).Select(range => range.ToString()));
             if (missing.Length == 0)
                 return null;
             if (waited.Elapsed > Hanging.Limit)
@@ -199,14 +213,23 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// A node that the others declared dead while it was silent ends itself as soon as it learns of that, perhaps after it was reachable again. It
     /// is started again, as any supervisor would; a node that ended for another reason is not.
     /// </summary>
-    public void StartAgainWhoWasDeclaredDead()
+    public async Task StartAgainWhoWasDeclaredDeadAsync(CancellationToken cancellationToken)
     {
-        foreach (var node in Nodes.Where(node => !node.IsRunning))
+        await _restarting.WaitAsync(cancellationToken);
+        try
         {
-            if (!node.WasDeclaredDead)
-                throw new InvalidOperationException($"{node.Name} ended by itself");
-            Report.Say($"{node.Name} was declared dead, had ended itself and is started again");
-            node.Start();
+            foreach (var node in Nodes.Where(node => !node.IsRunning))
+            {
+                await node.EndsAsync(cancellationToken); // its last lines say why, and may still be in the pipe
+                if (!node.WasDeclaredDead)
+                    throw new InvalidOperationException($"{node.Name} ended by itself");
+                Report.Say($"{node.Name} was declared dead, had ended itself and is started again");
+                node.Start();
+            }
+        }
+        finally
+        {
+            _restarting.Release();
         }
     }
 
@@ -216,6 +239,8 @@ internal sealed class FaultCluster : IAsyncDisposable
             await node.DisposeAsync();
         await _network.DisposeAsync();
         Http.Dispose();
+        _polling.Dispose();
+        _restarting.Dispose();
         _directory.Delete(recursive: true);
     }
 
@@ -226,9 +251,9 @@ internal sealed class FaultCluster : IAsyncDisposable
     {
         try
         {
-            return await Http.GetFromJsonAsync<T>(new Uri(through.Url + path), JsonSerializerOptions.Web, cancellationToken);
+            return await _polling.GetFromJsonAsync<T>(new Uri(through.Url + path), JsonSerializerOptions.Web, cancellationToken);
         }
-        catch (Exception exception) when (exception is HttpRequestException or JsonException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception exception) when (exception is JsonException || NoAnswer.Is(exception, cancellationToken))
         {
             return null;
         }

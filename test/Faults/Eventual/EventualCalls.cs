@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
@@ -31,7 +30,7 @@ internal sealed record EventualAnswer(int Status, string Text, string? Context)
 /// <summary>Requests to eventual keyspaces.</summary>
 internal sealed class EventualCalls(ClientPatience patience, CancellationToken cancellationToken) : IDisposable
 {
-    private readonly HttpClient _http = new() { Timeout = patience.Client };
+    private readonly HttpClient _http = patience.NewHttpClient();
 
     public async Task CreateAsync(ClusterNode node, string keyspace, string conflict)
     {
@@ -43,7 +42,6 @@ internal sealed class EventualCalls(ClientPatience patience, CancellationToken c
     public async Task<EventualAnswer> SendAsync(HttpMethod method, ClusterNode node, string path, string? body = null, string? context = null, string? idempotencyKey = null)
     {
         using var request = new HttpRequestMessage(method, new Uri($"{node.Url}/v1/{path}"));
-        request.Headers.TryAddWithoutValidation("GrainDb-Timeout", patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
         if (context is not null)
             request.Headers.TryAddWithoutValidation("GrainDb-Context", context);
         if (idempotencyKey is not null)
@@ -56,7 +54,7 @@ internal sealed class EventualCalls(ClientPatience patience, CancellationToken c
             var seen = answer.Headers.TryGetValues("GrainDb-Context", out var values) ? values.Single() : null;
             return new((int)answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellationToken), seen);
         }
-        catch (Exception exception) when (exception is HttpRequestException or IOException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception exception) when (NoAnswer.Is(exception, cancellationToken))
         {
             return new(0, exception.Message, null);
         }

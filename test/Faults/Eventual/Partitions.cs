@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
 
@@ -8,20 +9,21 @@ internal static class Partitions
 {
     /// <summary>Waits until the replicas of every partition hold the same.</summary>
     /// <param name="calls">How to ask.</param>
-    /// <param name="through">Whom.</param>
+    /// <param name="cluster">Whom. All its nodes are meant to run.</param>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="keys">Keys that all partitions together must have at least.</param>
-    /// <param name="isLate">Whether the time is up.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Bytes of one copy of the keyspace; null when the time was up first.</returns>
-    public static async Task<long?> AgreeAsync(EventualCalls calls, ClusterNode through, string keyspace, int keys, Func<bool> isLate, CancellationToken cancellationToken)
+    public static async Task<long?> AgreeAsync(EventualCalls calls, FaultCluster cluster, string keyspace, int keys, CancellationToken cancellationToken)
     {
+        var waited = Stopwatch.StartNew();
         while (true)
         {
-            var answer = await calls.SendAsync(HttpMethod.Get, through, $"ranges?keyspace={keyspace}");
+            await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
+            var answer = await calls.SendAsync(HttpMethod.Get, cluster.Nodes[0], $"ranges?keyspace={keyspace}");
             if (answer.IsDone && BytesOf(answer, keys) is { } bytes)
                 return bytes;
-            if (isLate())
+            if (waited.Elapsed > Hanging.Limit)
                 return null;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
         }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Faults.Recording;
 using Xunit;
 
 namespace GrainDb.Faults.Keys;
@@ -13,7 +14,7 @@ public sealed class KilledUnderWritesTests : IDisposable
     private static readonly TimeSpan ReadyAgainWithin = TimeSpan.FromSeconds(5);
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly HttpClient _http = new() { Timeout = Hanging.Limit };
+    private readonly HttpClient _http = ClientPatience.Unhurried.NewHttpClient();
 
     public void Dispose()
     {
@@ -32,9 +33,10 @@ public sealed class KilledUnderWritesTests : IDisposable
             await server.AnswersAsync($"{endpoint}/health/ready", HttpStatusCode.OK, cancellationToken);
             var enough = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var writing = clients.Select(client => client.WriteUntilGoneAsync(enough, WritesBeforeTheKill, cancellationToken)).ToList();
-            await enough.Task.WaitAsync(cancellationToken);
+            await Task.WhenAny(enough.Task, Task.WhenAll(writing)).WaitAsync(Hanging.Limit, cancellationToken);
             server.Kill();
             await Task.WhenAll(writing);
+            Assert.True(enough.Task.IsCompleted, $"the server was gone before the kill: {server.Errors}");
         }
 
         Assert.True(clients.Sum(client => client.Acknowledged) > WritesBeforeTheKill);
@@ -71,14 +73,15 @@ public sealed class KilledUnderWritesTests : IDisposable
 
             nodes[2].Kill();
             await nodes[2].DisposeAsync();
-            var statuses = new List<HttpStatusCode>();
-            foreach (var key in written.Keys)
+
+            // All at once, because each read of a range that is away may wait out its time limit.
+            var statuses = await Task.WhenAll(written.Keys.Select(async key =>
             {
                 using var request = new HttpRequestMessage(HttpMethod.Get, $"{endpoints[0]}/v1/kv/wide/{key}");
-                request.Headers.Add("GrainDb-Timeout", "1s");
+                request.Headers.Add("GrainDb-Timeout", "10s");
                 using var answer = await _http.SendAsync(request, cancellationToken);
-                statuses.Add(answer.StatusCode);
-            }
+                return answer.StatusCode;
+            }));
 
             // Its ranges are unavailable and say so; those of the others go on.
             Assert.Contains(HttpStatusCode.OK, statuses);

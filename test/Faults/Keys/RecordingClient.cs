@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using GrainDb.Faults.Clusters;
 using Xunit;
 
 namespace GrainDb.Faults.Keys;
@@ -29,7 +30,7 @@ internal sealed class RecordingClient(HttpClient http, string endpoint, string k
                 Assert.Equal(HttpStatusCode.Created, answer.StatusCode);
                 _acknowledged[key] = (value, answer.Headers.ETag!.Tag);
             }
-            catch (HttpRequestException)
+            catch (Exception exception) when (NoAnswer.Is(exception, cancellationToken))
             {
                 _unknown.Add((key, value));
                 return;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
 
@@ -83,9 +84,9 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
         {
             return new Result(OperationOutcome.Unknown, $"broken connection ({exception.HttpRequestError})");
         }
-        catch (IOException)
+        catch (Exception exception) when (exception is IOException or SocketException)
         {
-            return new Result(OperationOutcome.Unknown, "broken connection (body)");
+            return new Result(OperationOutcome.Unknown, $"broken connection ({exception.GetType().Name})");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -135,4 +136,12 @@ internal sealed record ClientPatience(TimeSpan Server, TimeSpan Client)
 
     /// <summary>Of clients whose requests must not fail, however busy the machine is.</summary>
     public static ClientPatience Unhurried { get; } = new(TimeSpan.FromSeconds(60), Hanging.Limit);
+
+    /// <summary>A client whose requests have this patience, unless they name a time limit of their own.</summary>
+    public HttpClient NewHttpClient()
+    {
+        var http = new HttpClient { Timeout = Client };
+        http.DefaultRequestHeaders.Add("GrainDb-Timeout", Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
+        return http;
+    }
 }

@@ -25,7 +25,8 @@ public sealed class CountersUnderKillsTests
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var cluster = await FaultCluster.StartAsync(FaultRun.Nodes, new LoopbackNetwork(), null, cancellationToken);
         using var calls = new EventualCalls(ClientPatience.Default, cancellationToken);
-        await calls.CreateAsync(cluster.Nodes[0], Keyspace, "crdt:counter");
+        using var unhurried = new EventualCalls(ClientPatience.Unhurried, cancellationToken);
+        await unhurried.CreateAsync(cluster.Nodes[0], Keyspace, "crdt:counter");
         var clock = Stopwatch.StartNew();
         await using var load = new CountingLoad(
             calls, cluster.Nodes, [.. Enumerable.Range(0, Counters).Select(number => $"crdt/{Keyspace}/c{number}")], Clients, FaultRun.Duration is null ? int.MaxValue : Many, cancellationToken);

@@ -76,10 +76,11 @@ public sealed class CutNetworkTests
             var cut = run.History.Now;
             foreach (var other in others)
                 network.Cut(victim, other);
+            var leasesOver = run.History.Now + FaultRun.LeaseSurelyOver; // it renews them until the last link is cut
             await using var faithful = Workload.Start([victim], run.History, Faithful, cancellationToken);
             await run.WritesAgainAsync(what, cut, others);
             await run.LoadAsync(CutFor);
-            await run.UntilAsync(() => AskedAt(run, victim, cut + FaultRun.LeaseSurelyOver).Any(), $"no request at {victim.Name}");
+            await run.UntilAsync(() => AskedAt(run, victim, leasesOver).Any(), $"no request at {victim.Name}");
             var before = run.History.Now;
             await run.LoadAsync(Window);
             var healed = run.History.Now;
@@ -87,7 +88,7 @@ public sealed class CutNetworkTests
             await run.LoadAsync(Window);
             var after = run.History.Now;
             await faithful.StopAsync();
-            AcceptedNothing(run, victim, cut + FaultRun.LeaseSurelyOver, healed);
+            AcceptedNothing(run, victim, leasesOver, healed);
 
             await run.WholeAgainAsync($"{victim.Name} returned");
             var (rateBefore, rateAfter) = (run.Rate(before, healed), run.Rate(healed, after));

@@ -55,7 +55,7 @@ public sealed class DivergedKeysTests
     private static async Task<long> AgreeAsync(EventualCalls calls, FaultCluster cluster, string what, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
-        var bytes = await Partitions.AgreeAsync(calls, cluster.Nodes[0], Keyspace, Keys, () => clock.Elapsed > Hanging.Limit, cancellationToken);
+        var bytes = await Partitions.AgreeAsync(calls, cluster, Keyspace, Keys, cancellationToken);
         Assert.True(bytes is not null, $"{what}: the replicas do not agree within {Hanging.Limit.TotalSeconds:0} s");
         var (hints, compared) = (0.0, 0.0);
         foreach (var node in cluster.Nodes)

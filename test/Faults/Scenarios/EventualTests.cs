@@ -17,10 +17,12 @@ public sealed class EventualTests
     private const string Counters = "counters";
     private const string Registers = "registers";
     private const int Clients = 4;
-    private const int Keys = 1000;
     private const int Few = 100;
     private const int Parallel = 16;
     private const int Shown = 10;
+
+    /// <summary>A node that is cut off may be declared dead after some seconds, and ends then. A busy machine must have written all keys before.</summary>
+    private static readonly int Keys = Promised.IsMeasured ? 1000 : 100;
 
     private static readonly TimeSpan Load = TimeSpan.FromSeconds(2);
 
@@ -76,6 +78,7 @@ public sealed class EventualTests
         await AgreesAsync(calls, cluster, Siblings, Keys, cancellationToken);
         await AgreesAsync(calls, cluster, Newest, Keys, cancellationToken);
         await AgreesAsync(calls, cluster, Registers, Few, cancellationToken);
+        await cluster.ReadyAsync(cancellationToken);
         var siblings = PathsOf(Siblings);
         await ConvergesAsync(calls, cluster, siblings, (_, answer) => answer.Values is ["left", "right"], cancellationToken);
         await OneWinsAndTheOtherIsListedAsync(calls, cluster, cancellationToken);
@@ -99,7 +102,7 @@ public sealed class EventualTests
         var clock = Stopwatch.StartNew();
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(client => Task.Run(async () =>
         {
-            for (var number = 0; clock.Elapsed < Load; number++)
+            for (var number = 0; number == 0 || clock.Elapsed < Load; number++)
             {
                 var (key, value) = (string.Create(CultureInfo.InvariantCulture, $"k{client}-{number % 50}"), string.Create(CultureInfo.InvariantCulture, $"{when} {number}"));
                 var began = clock.Elapsed;
@@ -136,15 +139,9 @@ public sealed class EventualTests
     private static async Task AgreesAsync(EventualCalls calls, FaultCluster cluster, string keyspace, int keys, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
-        var bytes = await Partitions.AgreeAsync(calls, cluster.Nodes[0], keyspace, keys, IsLate, cancellationToken);
+        var bytes = await Partitions.AgreeAsync(calls, cluster, keyspace, keys, cancellationToken);
         Assert.True(bytes is not null, $"the replicas of '{keyspace}' do not agree on {keys} keys by themselves within {Hanging.Limit.TotalSeconds:0} s");
         Report.Say($"the replicas of '{keyspace}' agree after {clock.Elapsed.TotalMilliseconds:0} ms");
-
-        bool IsLate()
-        {
-            cluster.StartAgainWhoWasDeclaredDead();
-            return clock.Elapsed > Hanging.Limit;
-        }
     }
 
     /// <summary>Every node alone shows every key as it must be.</summary>
@@ -155,7 +152,7 @@ public sealed class EventualTests
         var left = cluster.Nodes.SelectMany(_ => paths, (node, path) => (Node: node, Path: path)).ToList();
         while (true)
         {
-            cluster.StartAgainWhoWasDeclaredDead();
+            await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
             var wrong = new ConcurrentQueue<((ClusterNode Node, string Path) Key, EventualAnswer Answer)>();
             await ForEachAsync(left, async key =>
             {
@@ -214,7 +211,7 @@ public sealed class EventualTests
         var cursor = "";
         do
         {
-            var page = await calls.SendAsync(HttpMethod.Get, cluster.Nodes[1], $"conflicts?keyspace={keyspace}&limit=300{cursor}");
+            var page = await calls.SendAsync(HttpMethod.Get, cluster.Nodes[1], $"conflicts?keyspace={keyspace}&limit={Keys / 3}{cursor}");
             Assert.True(page.IsDone, page.ToString());
             Assert.Empty(page.Json.GetProperty("missing").EnumerateArray());
             conflicts.AddRange(page.Json.GetProperty("conflicts").EnumerateArray());

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Net;
+using System.Text.RegularExpressions;
 using GrainDb.Faults.Clusters;
 using GrainDb.Faults.Recording;
 using Xunit;
@@ -58,39 +60,62 @@ public sealed class FullDiskTests
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellationToken);
 
         disk.Fill();
-        Assert.Matches($"the disk of {disk.Directory}/node. is full", await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.ServiceUnavailable, cancellationToken));
+        using var client = ClientPatience.Unhurried.NewHttpClient();
+
+        // Each node notices it by itself. And a node is also not ready while it is too busy to say why.
+        await UntilAsync(() => client.GetStringAsync(new Uri($"{url}/metrics"), cancellationToken), metrics => metrics.Split('\n').Count(IsFullGauge) == Nodes, cancellationToken);
+        await UntilAsync(() => Task.FromResult(process.Errors), log => FailuresIn(log).Count >= Nodes, cancellationToken);
+        await UntilAsync(
+            () => process.AnswersAsync($"{url}/health/ready", HttpStatusCode.ServiceUnavailable, cancellationToken),
+            said => Regex.IsMatch(said, $"the disk of {disk.Directory}/node. is full", RegexOptions.None, Hanging.Limit),
+            cancellationToken);
         await process.AnswersAsync($"{url}/health/ready?exclude=disk", HttpStatusCode.OK, cancellationToken); // for a balancer: reads go on
-        using var client = new HttpClient();
         foreach (var keyspace in new[] { "default", "cache" }) // one of each family
         {
-            var answers = await Task.WhenAll(Enumerable.Range(0, 4).Select(key => PutAsync(client, $"{url}/v1/kv/{keyspace}/{key}", cancellationToken)));
-            Assert.All(answers, answer => Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.Status));
-            Assert.All(answers, answer => Assert.Contains($"disk full: {disk.Directory}", answer.Body, StringComparison.Ordinal));
+            await Task.WhenAll(Enumerable.Range(0, 4).Select(key => UntilAsync(
+                () => RefusedAsync(client, $"{url}/v1/kv/{keyspace}/{key}", cancellationToken),
+                said => said.StartsWith("503 ", StringComparison.Ordinal) && said.Contains($"disk full: {disk.Directory}", StringComparison.Ordinal),
+                cancellationToken)));
         }
 
-        var metrics = await client.GetStringAsync(new Uri($"{url}/metrics"), cancellationToken);
-        Assert.Equal(Nodes, metrics.Split('\n')
-            .Count(line => line.StartsWith("graindb_disk_full{", StringComparison.Ordinal) && line.Contains(disk.Directory, StringComparison.Ordinal)
-                && line.Contains("} 1", StringComparison.Ordinal)));
-        var failures = process.Errors.Split('\n').Where(line => line.Contains(" fail: GrainDb.", StringComparison.Ordinal)).ToList();
+        var failures = FailuresIn(process.Errors);
         Assert.True(failures.Count == Nodes, string.Join('\n', failures));
 
         disk.Free();
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellationToken);
         foreach (var keyspace in new[] { "default", "cache" })
-            Assert.True((await PutAsync(client, $"{url}/v1/kv/{keyspace}/after", cancellationToken)).Status is HttpStatusCode.Created or HttpStatusCode.OK);
+        {
+            using var written = await client.PutAsync(new Uri($"{url}/v1/kv/{keyspace}/after"), LargeValue(), cancellationToken);
+            Assert.True(written.StatusCode is HttpStatusCode.Created or HttpStatusCode.OK, await written.Content.ReadAsStringAsync(cancellationToken));
+        }
+
+        bool IsFullGauge(string line) =>
+            line.StartsWith("graindb_disk_full{", StringComparison.Ordinal) && line.Contains(disk.Directory, StringComparison.Ordinal) && line.Contains("} 1", StringComparison.Ordinal);
     }
 
-    /// <summary>Writes a value that does not fit into what the logs have already, until it is answered: where the time was over in the middle of an attempt, nobody can say why.</summary>
-    private static async Task<(HttpStatusCode Status, string Body)> PutAsync(HttpClient client, string url, CancellationToken cancellationToken)
+    /// <summary>Does not fit into the space that the logs have already.</summary>
+    private static ByteArrayContent LargeValue() => new(new byte[512 * 1024]);
+
+    private static List<string> FailuresIn(string log) => [.. log.Split('\n').Where(line => line.Contains(" fail: GrainDb.", StringComparison.Ordinal))];
+
+    /// <summary>Status and body of a write that must not succeed. If its time is over before it has met the disk, the answer cannot name the disk.</summary>
+    private static async Task<string> RefusedAsync(HttpClient client, string url, CancellationToken cancellationToken)
     {
-        while (true)
+        using var request = new HttpRequestMessage(HttpMethod.Put, new Uri(url)) { Content = LargeValue() };
+        request.Headers.Add("GrainDb-Timeout", "2s");
+        using var response = await client.SendAsync(request, cancellationToken);
+        var said = $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellationToken)}";
+        Assert.True(response.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout, said);
+        return said;
+    }
+
+    private static async Task UntilAsync(Func<Task<string>> ask, Func<string, bool> isRight, CancellationToken cancellationToken)
+    {
+        var waited = Stopwatch.StartNew();
+        for (var said = await ask(); !isRight(said); said = await ask())
         {
-            using var request = new HttpRequestMessage(HttpMethod.Put, new Uri(url)) { Content = new ByteArrayContent(new byte[512 * 1024]) };
-            request.Headers.Add("GrainDb-Timeout", "2s");
-            using var response = await client.SendAsync(request, cancellationToken);
-            if (response.StatusCode != HttpStatusCode.GatewayTimeout)
-                return (response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
+            Assert.True(waited.Elapsed < Hanging.Limit, said);
+            await Task.Delay(50, cancellationToken); // between two questions to another process
         }
     }
 }

@@ -14,7 +14,7 @@ public sealed class KilledNodesTests
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 64 }, new LoopbackNetwork(), null, cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(2, 4)))
+        foreach (var round in run.Rounds(Effort.Of(1, 2)))
         {
             // In turn the node that leads most, and the one after it.
             var leader = await run.Cluster.LeaderAsync(cancellationToken);

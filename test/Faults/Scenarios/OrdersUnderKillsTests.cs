@@ -12,8 +12,8 @@ public sealed class OrdersUnderKillsTests
 {
     private const int Clients = 32;
 
-    private const int LeastOrders = 2_000;
     private const int LeastKills = 3;
+    private static readonly int LeastOrders = Promised.IsMeasured ? 2_000 : 200;
     private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
 

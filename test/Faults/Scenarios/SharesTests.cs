@@ -114,7 +114,6 @@ public sealed class SharesTests
     private static async Task SendAsync(FaultRun run, HttpMethod method, string path, object body)
     {
         using var request = new HttpRequestMessage(method, $"{run.Cluster.Nodes[0].Url}/v1/{path}") { Content = JsonContent.Create(body) };
-        request.Headers.Add("GrainDb-Timeout", $"{ClientPatience.Unhurried.Server.TotalSeconds}s");
         using var answer = await run.Cluster.Http.SendAsync(request, CancellationToken);
         Assert.True(answer.IsSuccessStatusCode, $"{path}: {await answer.Content.ReadAsStringAsync(CancellationToken)}");
     }

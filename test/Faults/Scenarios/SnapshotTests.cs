@@ -74,8 +74,8 @@ public sealed class SnapshotTests
     {
         var since = run.History.Now;
         await using var bulk = new BulkLoad(others, run.History, cancellationToken);
-        IReadOnlyList<RangeSight>? known = null;
-        while (ReachBack(known ??= await run.Cluster.LookAsync(others[0], cancellationToken)))
+        var known = await run.Cluster.LedRangesAsync(cancellationToken); // a replica that does not answer shows no position
+        while (ReachBack(known))
         {
             var took = run.History.Now - since;
             Assert.True(took < Hanging.Limit, $"after {took.TotalSeconds:0} s of writing the logs still reach back");
@@ -84,7 +84,7 @@ public sealed class SnapshotTests
 
         Report.Say($"no log reaches back after {(run.History.Now - since).TotalSeconds:0.0} s");
 
-        bool ReachBack(IReadOnlyList<RangeSight>? ranges) =>
-            ranges is null || ranges.Any(range => others.Any(node => LogFiles.FirstLsnOf(node, range.Id) <= range.Replicas.Max(replica => replica.Lsn)));
+        bool ReachBack(IReadOnlyList<RangeSight> ranges) =>
+            ranges.Any(range => others.Any(node => LogFiles.FirstLsnOf(node, range.Id) <= range.Replicas.Max(replica => replica.Lsn)));
     }
 }

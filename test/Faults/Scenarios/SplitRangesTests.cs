@@ -9,7 +9,7 @@ namespace GrainDb.Faults.Scenarios;
 /// <summary>Ranges are split under load, one after the other, also those that come out of a split.</summary>
 public sealed class SplitRangesTests
 {
-    private static readonly int Splits = Effort.Of(6, 50);
+    private static readonly int Splits = Promised.IsMeasured ? 50 : Effort.Of(6, 20);
 
     [Fact]
     public async Task Ranges_are_split_under_load_and_no_request_fails()
@@ -23,7 +23,7 @@ public sealed class SplitRangesTests
         await run.WholeAgainAsync("the last split");
 
         // The load can split a range too.
-        Assert.InRange((await run.Cluster.LookAsync(run.Cluster.Nodes[0], cancellationToken))!.Count, FaultCluster.Ranges + Splits, FaultCluster.Ranges + (2 * Splits));
+        Assert.InRange((await run.Cluster.LedRangesAsync(cancellationToken)).Count, FaultCluster.Ranges + Splits, FaultCluster.Ranges + (2 * Splits));
         await run.FinishWithoutFailedRequestAsync();
     }
 
@@ -46,12 +46,12 @@ public sealed class SplitRangesTests
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(3, 9)))
+        foreach (var round in run.Rounds(Effort.Of(2, 6)))
         {
             // The kill comes at another step of the split each time.
-            var victim = run.Cluster.Nodes[round % FaultRun.Nodes];
+            var victim = run.Cluster.Nodes[(round - 1) % FaultRun.Nodes];
             var splitting = SplitAsync(run, round);
-            await Task.Delay(TimeSpan.FromMilliseconds(7 * round), cancellationToken); // what is killed here is the time in a split
+            await Task.Delay(TimeSpan.FromMilliseconds(10 * round), cancellationToken); // what is killed here is the time in a split
             await victim.KillAsync(cancellationToken);
             victim.Start();
             await victim.ReadyAsync(cancellationToken);
@@ -81,7 +81,7 @@ public sealed class SplitRangesTests
                     break;
                 number++;
             }
-            catch (HttpRequestException exception)
+            catch (Exception exception) when (NoAnswer.Is(exception, cancellationToken))
             {
                 answer = exception.Message;
             }

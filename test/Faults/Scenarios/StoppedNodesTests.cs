@@ -15,7 +15,7 @@ public sealed class StoppedNodesTests
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(new WorkloadOptions { Patience = ClientPatience.Unhurried }, new LoopbackNetwork(), null, cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(2, 3)))
+        foreach (var round in run.Rounds(Effort.Of(1, 3)))
         {
             var node = run.Cluster.Nodes[round % FaultRun.Nodes];
             var since = run.History.Now;

@@ -1,6 +1,7 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Recording;
 using GrainDb.Faults.Sagas;
 using Xunit;
 
@@ -116,13 +117,13 @@ public sealed class StuckOrdersTests : IAsyncLifetime
 
     private async Task<JsonElement> GetAsync(int node, string path)
     {
-        using var http = new HttpClient { Timeout = Hanging.Limit };
+        using var http = ClientPatience.Unhurried.NewHttpClient();
         return await http.GetFromJsonAsync<JsonElement>(new Uri(_cluster.Nodes[node].Url + path), Cancellation);
     }
 
     private async Task SendAsync(HttpMethod method, int node, string path, string body)
     {
-        using var http = new HttpClient { Timeout = Hanging.Limit };
+        using var http = ClientPatience.Unhurried.NewHttpClient();
         using var request = new HttpRequestMessage(method, _cluster.Nodes[node].Url + path) { Content = new StringContent(body, System.Text.Encoding.UTF8, "application/json") };
         using var answer = await http.SendAsync(request, Cancellation);
         Assert.True(answer.IsSuccessStatusCode, $"{method} {path}: {answer.StatusCode} {await answer.Content.ReadAsStringAsync(Cancellation)}");

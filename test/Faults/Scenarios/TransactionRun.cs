@@ -32,6 +32,7 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
         await run.UntilAsync(() => !load.Counted.IsEmpty, "nobody has counted the money");
+        await run.UntilAsync(() => load.History.Snapshot().Any(transaction => transaction.Outcome == Histories.OperationOutcome.Ok), "no transaction over lists has committed");
         await load.StopAsync();
         await SettledAsync(run.History.Now, cancellationToken);
         await JudgeAsync(cancellationToken);

@@ -11,7 +11,7 @@ namespace GrainDb.Faults.Scenarios;
 /// </summary>
 public sealed class WriteSkewTests : IDisposable
 {
-    private static readonly int Tries = Effort.Of(200, 1_000);
+    private static readonly int Tries = Promised.IsMeasured ? 1_000 : 200;
     private const int AtOnce = 8;
     private const string OnCall = "on call";
     private const string AtHome = "at home";

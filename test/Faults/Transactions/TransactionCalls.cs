@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Faults.Clusters;
@@ -51,7 +52,7 @@ internal sealed class TransactionCalls : IDisposable
         {
             return new Answer(OperationOutcome.NotApplied, KeyClient.NotConnected, default);
         }
-        catch (Exception exception) when (exception is HttpRequestException or IOException)
+        catch (Exception exception) when (exception is HttpRequestException or IOException or SocketException)
         {
             return new Answer(OperationOutcome.Unknown, "broken connection", default);
         }
