@@ -68,10 +68,12 @@ public sealed class SlowCheckpointTests : IAsyncLifetime
 
     private async Task WriteUntilOneIsBeingWrittenAsync(string keyspace, Func<string, Task> put)
     {
-        for (var i = 0; Unfinished().Length == 0; i++)
+        var i = 0;
+        await _cluster.UntilAsync(async () =>
         {
             Assert.True(i < 2000, $"no checkpoint of {keyspace} begins");
-            await put($"k{i}");
-        }
+            await put($"k{i++}");
+            return Unfinished().Length > 0;
+        });
     }
 }

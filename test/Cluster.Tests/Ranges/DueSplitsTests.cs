@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -56,7 +57,11 @@ public sealed class DueSplitsTests
     }
 
     private static Task<GrainDbCluster> StartAsync(TestDirectory directory, Action<NodeOptions> configure) =>
-        GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => configure(services.Node));
+        GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
+        {
+            services.AddPatientLeaders();
+            configure(services.Node);
+        });
 
     private static Task<IReadOnlyList<RangeStatus>> RangesAsync(GrainDbCluster cluster, string keyspace) =>
         cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken);

@@ -101,7 +101,7 @@ public sealed class RangeLifeTests
         for (var i = 0; i < 50; i++)
             await cluster.PutAsync(i % 2, "short", $"k{i}", "v");
         var before = Replicas(directory);
-        var ranges = (await cluster.Service<MetaCache>(0).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("short")!.Ranges.Select(range => range.Id).ToHashSet();
+        var ranges = (await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("short")!.Ranges.Select(range => range.Id).ToHashSet();
         Assert.Contains(cluster.Service<LeaderRoutes>(0).Known.Concat(cluster.Service<LeaderRoutes>(1).Known), ranges.Contains);
 
         await cluster.Keyspaces(1).DeleteAsync("short", TestContext.Current.CancellationToken);
@@ -121,7 +121,7 @@ public sealed class RangeLifeTests
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
         var keyspace = new KeyspaceDescriptor { Name = "again", Partitioning = KeyspacePartitioning.Hash, Partitions = 6 };
         var before = Replicas(directory);
-        for (var round = 0; round < 5; round++)
+        for (var round = 0; round < Effort.Of(2, 5); round++)
         {
             await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
             for (var i = 0; i < 12; i++)

@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Changes;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
@@ -26,7 +27,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions());
+        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => services.AddPatientLeaders());
         await _cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 3 }, CancellationToken);
         for (var i = 0; i < Keys; i++)
             Assert.Null((await _cluster.PutAsync(i % 4, "shop", KeyOf(i), $"v{i}")).Failure);
@@ -71,10 +72,11 @@ public sealed class SplitRangesTests : IAsyncLifetime
             _cluster.Crash(node);
         for (var node = 0; node < 4; node++)
             await _cluster.StartAgainAsync(node);
+        await Task.WhenAll(_cluster.Nodes.Select(_cluster.WaitUntilReadyAsync));
 
         await AssertWholeAsync(ranges: 5);
         foreach (var range in await RangesAsync())
-            await _cluster.View(0).CheckpointAsync(range.Descriptor.Id, CancellationToken);
+            Assert.Null(await OnceAvailableAsync(() => _cluster.View(0).CheckpointAsync(range.Descriptor.Id, CancellationToken)));
     }
 
     [Fact]
@@ -119,14 +121,16 @@ public sealed class SplitRangesTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_does_not_answer_leaves_the_range_certainly_as_it_was()
     {
-        var range = (await RangesAsync()).Single();
-        var leader = Enumerable.Range(0, 4).Single(node => _cluster.Nodes[node].Name == range.Leader);
+        var range = await WatchedRange.FindAsync(_cluster, "shop");
+        using var held = await range.HoldLeaderAsync();
+        var leader = range.Order[0];
         var meta = (await _cluster.View(0).GetRangeAsync(new RangeId(0), CancellationToken)).Leader; // the split writes there first
         var follower = Enumerable.Range(0, 4).First(node => node != leader && _cluster.Nodes[node].Name != meta && range.Descriptor.On(_cluster.Nodes[node].Name) is not null);
 
         await _cluster.CutAsync(_cluster.Nodes[leader], _cluster.Nodes[follower]);
+        held.Dispose();
         var refused = await Assert.ThrowsAsync<GrainDbException>(
-            () => _cluster.Service<RangeSplits>(leader).SplitAsync(_cluster.Service<LocalRanges>(leader).Find(range.Descriptor.Id)!, key: null, CancellationToken));
+            () => _cluster.Service<RangeSplits>(leader).SplitAsync(held.Leader, key: null, CancellationToken));
         await _cluster.HealAsync();
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
@@ -138,10 +142,32 @@ public sealed class SplitRangesTests : IAsyncLifetime
     private async Task AssertRefusedAsync(string keyspace, ErrorCode code, string reason, string? key = null)
     {
         var range = (await _cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken))[0].Descriptor.Id;
-        var refused = await Assert.ThrowsAsync<GrainDbException>(
+        var refused = await OnceAvailableAsync(
             () => _cluster.View(0).SplitAsync(range, key is null ? default(ReadOnlyMemory<byte>?) : Encoding.UTF8.GetBytes(key), CancellationToken));
-        Assert.Equal((code, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
-        Assert.Contains(reason, refused.Failure.Detail, StringComparison.Ordinal);
+        Assert.NotNull(refused);
+        Assert.Equal((code, Outcome.NotApplied), (refused.Code, refused.Outcome));
+        Assert.Contains(reason, refused.Detail, StringComparison.Ordinal);
+    }
+
+    /// <summary>How an operator's request ends when no election is in its way; null if it succeeds.</summary>
+    private async Task<Failure?> OnceAvailableAsync(Func<Task> request)
+    {
+        Failure? failure = null;
+        await _cluster.UntilAsync(async () =>
+        {
+            try
+            {
+                await request();
+                failure = null;
+            }
+            catch (GrainDbException exception)
+            {
+                failure = exception.Failure;
+            }
+
+            return failure is not { Code: ErrorCode.Unavailable or ErrorCode.RangeMoved, Outcome: Outcome.NotApplied };
+        });
+        return failure;
     }
 
     private async Task<IReadOnlyList<RangeStatus>> RangesAsync() => await _cluster.View(0).GetRangesAsync("shop", unhealthyOnly: false, CancellationToken);

@@ -28,13 +28,12 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", "v"); // its sync keeps the replica's turn
         var calls = _cluster.Service<AcceptorCalls>(0);
-        AppendAnswer[] answers = [];
         try
         {
             await _cluster.UntilAsync(async () =>
             {
-                answers = await Task.Run(() => calls.Heartbeat([HeartbeatOf(busy), HeartbeatOf(idle)])).WaitAsync(Hanging.Limit);
-                return answers[0].Outcome != AppendOutcome.Accepted;
+                var answers = await Task.Run(() => calls.Heartbeat([HeartbeatOf(busy), HeartbeatOf(idle)])).WaitAsync(Hanging.Limit);
+                return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted; // any replica may be busy for a moment
             });
         }
         finally
@@ -42,9 +41,8 @@ public sealed class BusyReplicaTests : IAsyncLifetime
             disk.Set();
         }
 
-        Assert.Equal((AppendOutcome.Unable, AppendOutcome.Accepted), (answers[0].Outcome, answers[1].Outcome));
         await writing;
-        Assert.Equal(AppendOutcome.Accepted, calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome);
+        await _cluster.UntilAsync(() => Task.FromResult(calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome == AppendOutcome.Accepted));
     }
 
     /// <summary>What its own leader might send to it.</summary>

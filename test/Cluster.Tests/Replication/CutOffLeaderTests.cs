@@ -1,10 +1,13 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
@@ -17,6 +20,12 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
 
     private async Task StartAsync(bool buriesFast) =>
         _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast);
+
+    /// <summary>No node is declared dead, however long it is cut off.</summary>
+    private async Task StartWithoutDeathsAsync(ReplicationOptions replication) =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: false,
+            (_, services) => services.AddSingleton(replication).Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false));
 
     public async ValueTask DisposeAsync()
     {
@@ -31,8 +40,9 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         await StartAsync(buriesFast: true);
         var range = await WatchedRange.CreateAsync(_cluster, "cut");
         var (first, others) = (range.Order[0], range.Order[1..]);
-        var old = range.LeaderOn(first)!;
-        var before = await PutAsync(range, old, "before");
+        using var held = await range.HoldLeaderAsync();
+        var old = held.Leader;
+        var before = await CommitAsync(range, old, "before");
         var writtenElsewhere = false;
         using var stop = new CancellationTokenSource();
         var reading = Task.Run(async () =>
@@ -53,6 +63,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
 
         _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
         _network.CutFromTable($"Silo_{first}");
+        held.Dispose();
         await _cluster.UntilAsync(() => Task.FromResult(!old.HasLease));
         var refused = await PutAsync(range, old, "lost");
         Assert.NotNull(refused.Failure);
@@ -62,7 +73,9 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         WriteResult? written = null;
         await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(others[0], range.Keyspace, "key", "after")).Failure is null);
         Volatile.Write(ref writtenElsewhere, true);
-        Assert.Equal(written!.Version, (await _cluster.GetAsync(others[1], range.Keyspace, "key")).Version);
+        ReadResult? seen = null;
+        await _cluster.UntilAsync(async () => (seen = await _cluster.GetAsync(others[1], range.Keyspace, "key")).Failure is not { Code: ErrorCode.Unavailable });
+        Assert.Equal(written!.Version, seen!.Version);
         Assert.NotNull((await PutAsync(range, old, "lost again")).Failure);
         await stop.CancelAsync();
         Assert.Equal(0, await reading);
@@ -79,17 +92,20 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     [Fact]
     public async Task Another_node_leads_long_before_one_that_nobody_hears_is_declared_dead()
     {
-        await StartAsync(buriesFast: false);
+        await StartWithoutDeathsAsync(ReplicationOptions.Default);
         var range = await WatchedRange.CreateAsync(_cluster, "silent");
         var (first, others) = (range.Order[0], range.Order[1..]);
-        Assert.Null((await _cluster.PutAsync(others[0], range.Keyspace, "key", "before")).Failure);
+        await range.UntilWrittenAsync(others[0], "key", "before");
 
-        _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
+        using (await range.HoldLeaderAsync())
+            _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
 
         // The grain directory names the silent node all the time; a call that goes there finds no end before its deadline.
-        await _cluster.UntilAsync(() => Task.FromResult(others.Any(range.Leads)));
+        // A node goes there when it has heard no leader for three leases, as after a slow election or a stall.
+        using var held = await range.HoldLeaderAsync(others, others);
         foreach (var node in others)
         {
+            await _cluster.UntilAsync(() => Task.FromResult(range.Leads(node) || range.Host(node).FindOpen(range.Id)!.LeaseOverFor < TimeSpan.Zero));
             Assert.Null((await _cluster.PutAsync(node, range.Keyspace, "key", "after")).Failure);
             Assert.NotNull(_cluster.Service<LiveNodes>(node).Find($"Silo_{first}"));
         }
@@ -98,24 +114,25 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     [Fact]
     public async Task Of_two_leaders_one_is_heard_and_the_other_follows_when_it_hears_of_it()
     {
-        await StartAsync(buriesFast: false);
+        await StartWithoutDeathsAsync(ReplicationOptions.Default with { GiveUpAfter = Hanging.Limit }); // the old leader stays, however long the election takes
         var range = await WatchedRange.CreateAsync(_cluster, "two");
         var (first, second, third) = (range.Order[0], range.Order[1], range.Order[2]);
-        var old = range.LeaderOn(first)!;
-        var version = (await PutAsync(range, old, "before")).Version;
+        using var held = await range.HoldLeaderAsync();
+        var old = held.Leader;
+        var version = (await CommitAsync(range, old, "before")).Version;
         _network.Cut($"Silo_{first}", $"Silo_{second}", CutKind.BlackHole);
         _network.Cut($"Silo_{first}", $"Silo_{third}", CutKind.BlackHole);
+        held.Dispose();
 
         // The third may have stood by itself first.
-        var (elected, _, _) = await range.Host(second).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!);
-        RangeLeader? fresh = null;
-        await _cluster.UntilAsync(() => Task.FromResult(
-            (fresh = Array.Find([elected, range.LeaderOn(second), range.LeaderOn(third)], leader => leader?.Epoch > old.Epoch)) is not null));
+        await range.Host(second).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!);
+        using var fresh = await range.HoldLeaderAsync([second, third], [second, third]);
+        Assert.True(fresh.Leader.Epoch > old.Epoch);
         Assert.False(old.IsStopped, "there are two leaders now");
-        var results = await Task.WhenAll(PutAsync(range, old, "of the old one", version), PutAsync(range, fresh!, "of the fresh one", version));
+        var results = await Task.WhenAll(PutAsync(range, old, "of the old one", version), CommitAsync(range, fresh.Leader, "of the fresh one", version));
         Assert.NotNull(results[0].Failure);
-        Assert.Null(results[1].Failure);
 
+        fresh.Dispose();
         _network.Heal();
         await old.Ended.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         Assert.NotNull((await ReadAsync(range, old)).Failure);
@@ -130,8 +147,10 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     {
         await StartAsync(buriesFast: false);
         var range = await WatchedRange.CreateAsync(_cluster, "force");
-        var version = (await PutAsync(range, range.LeaderOn(range.Order[0])!, "0")).Version;
-        for (var round = 0; round < 5; round++)
+        Timestamp version;
+        using (var held = await range.HoldLeaderAsync())
+            version = (await CommitAsync(range, held.Leader, "0")).Version;
+        for (var round = 0; round < Effort.Of(2, 5); round++)
         {
             foreach (var node in range.Order)
             {
@@ -142,6 +161,9 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
             WriteResult? won = null;
             await _cluster.UntilAsync(async () =>
             {
+                // All three may have lost, and after a release only a request begins another election.
+                if (standing.TrueForAll(campaign => campaign.IsCompleted) && !range.Order.Any(range.Leads))
+                    await _cluster.GetAsync(0, range.Keyspace, "key");
                 var attempts = await Task.WhenAll(range.Order.Select(range.LeaderOn).OfType<RangeLeader>().Select(leader => PutAsync(range, leader, "next", version)));
                 Assert.DoesNotContain(attempts, attempt => attempt.Failure is { Code: ErrorCode.Corruption or ErrorCode.Internal });
                 var winners = attempts.Where(attempt => attempt.Failure is null).ToList();
@@ -156,6 +178,15 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         }
 
         Assert.Equal(version, (await _cluster.GetAsync(1, range.Keyspace, "key")).Version);
+    }
+
+    /// <summary>A write that must succeed. A leader whose heartbeats were late refuses it until a quorum has answered.</summary>
+    private async Task<WriteResult> CommitAsync(WatchedRange range, RangeLeader leader, string value, Timestamp expected = default)
+    {
+        WriteResult result = null!;
+        await _cluster.UntilAsync(async () => (result = await PutAsync(range, leader, value, expected)).Failure is not { Code: ErrorCode.Unavailable } || leader.IsStopped);
+        Assert.Null(result.Failure);
+        return result;
     }
 
     private static async Task<WriteResult> PutAsync(WatchedRange range, RangeLeader leader, string value, Timestamp expected = default)

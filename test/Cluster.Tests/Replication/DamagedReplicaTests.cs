@@ -40,10 +40,12 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         var range = await WatchedRange.FindAsync(_cluster, "default");
         var (leader, healthy, damaged) = (range.Order[0], range.Order[1], range.Order[2]);
         for (var i = 0; i < 200; i++)
-            Assert.Null((await _cluster.PutAsync(leader, range.Keyspace, $"k{i}", new string('x', 100))).Failure);
+            await range.UntilWrittenAsync(leader, $"k{i}", new string('x', 100));
+        await range.UntilWholeAsync(); // a write needs only the other two, and the bit must lie in the middle of this log
         await _cluster.StopAsync(damaged);
         await FlipABitAsync(damaged, range.Id);
-        _network.Cut($"Silo_{leader}", $"Silo_{healthy}", CutKind.BlackHole);
+        using (await range.HoldLeaderAsync([leader], [leader, healthy]))
+            _network.Cut($"Silo_{leader}", $"Silo_{healthy}", CutKind.BlackHole);
         await _cluster.StartAgainAsync(damaged);
 
         // The leader and a replica that may have forgotten something are no quorum, however much of the log that one holds.
@@ -104,7 +106,8 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refusedBroken!.Code, refusedBroken.Outcome));
         Assert.Equal(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
-        Assert.Null(await range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, report.Epoch));
+        var current = _cluster.Service<NodeStorage>(follower).FindPromisedEpoch(range.Id); // there may have been an election meanwhile
+        Assert.Null(await range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, current));
         Assert.NotEqual(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
     }
 
@@ -138,7 +141,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         const int Wiped = 0;
         var range = await WatchedRange.FindAsync(_cluster, "default");
         for (var i = 0; i < 50; i++)
-            Assert.Null((await _cluster.PutAsync(1, range.Keyspace, $"k{i}", "v")).Failure);
+            await range.UntilWrittenAsync(1, $"k{i}", "v");
         var database = _cluster.Service<NodeStorage>(1).Identity.DatabaseId;
         var lost = (Range: range.Report(Wiped)!.Replica, Meta: _cluster.Service<NodeStorage>(Wiped).FindReplica(RangeId.Meta)!.Id);
         await _cluster.StopAsync(Wiped);

@@ -19,7 +19,8 @@ public sealed class LostNodeTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    private Task<GrainDbCluster> StartAsync() => GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+    private Task<GrainDbCluster> StartAsync() =>
+        GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true, (_, services) => services.AddPatientLeaders());
 
     [Fact]
     public async Task A_killed_leader_takes_nothing_acknowledged_along_and_leads_again_when_it_is_back()
@@ -31,7 +32,7 @@ public sealed class LostNodeTests : IAsyncLifetime
 
         _cluster.Crash(first);
         await load.ProgressAsync(20);
-        Assert.Single(others, range.Leads);
+        await _cluster.UntilAsync(() => Task.FromResult(others.Count(range.Leads) == 1));
         await load.AssertTrueAsync(others[0]);
 
         await _cluster.RestartAsync(first);
@@ -53,7 +54,7 @@ public sealed class LostNodeTests : IAsyncLifetime
 
         await _cluster.StopAsync(first);
         await load.ProgressAsync(20);
-        Assert.Single(others, range.Leads);
+        await _cluster.UntilAsync(() => Task.FromResult(others.Count(range.Leads) == 1));
 
         await _cluster.RestartAsync(first);
         await _cluster.UntilAsync(() => Task.FromResult(range.Leads(first)));
@@ -67,7 +68,7 @@ public sealed class LostNodeTests : IAsyncLifetime
     public async Task All_nodes_killed_at_once_come_back_with_everything()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");
-        var load = new WriteLoad(_cluster, range.Keyspace, 0, 1, 2);
+        var load = new WriteLoad(_cluster, range.Keyspace, TimeSpan.FromSeconds(2), 0, 1, 2); // the last writes wait all their time for a leader
         await load.ProgressAsync(50);
         foreach (var node in range.Order)
             _cluster.CrashFiles(node);

@@ -36,7 +36,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         MetaSnapshot snapshot = null!;
         await cluster.UntilAsync(async () => await LookAsync(cluster) is { } found && (snapshot = found) is not null);
         var range = new WatchedRange(cluster, keyspace, snapshot.FindKeyspace(keyspace)!.Ranges.Single());
-        Assert.Null((await cluster.PutAsync(range.Order[0], keyspace, "first", "value")).Failure);
+        await range.UntilWrittenAsync(range.Order[0], "first", "value");
         await cluster.UntilAsync(() => Task.FromResult(range.Leads(range.Order[0]) && range.IsSettled()));
         return range;
     }
@@ -76,6 +76,38 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
 
     /// <summary>Whether a node leads and a quorum lately said so.</summary>
     public bool Leads(int node) => LeaderOn(node) is { IsStopped: false, HasLease: true } leader && leader.Epoch > Epoch.Zero;
+
+    /// <summary>Waits until the node that comes first leads, and keeps it the leader.</summary>
+    public Task<HeldLeader> HoldLeaderAsync() => HoldLeaderAsync([Order[0]], Order);
+
+    /// <summary>Waits until one of the candidates leads and all the nodes follow it, and keeps it their leader.</summary>
+    /// <param name="candidates">Some of the nodes.</param>
+    /// <param name="nodes">All that run and reach each other.</param>
+    public async Task<HeldLeader> HoldLeaderAsync(int[] candidates, int[] nodes)
+    {
+        var turns = new List<IDisposable>();
+        RangeLeader? found = null;
+        await cluster.UntilAsync(async () =>
+        {
+            foreach (var node in nodes)
+                turns.Add(await Host(node).FindSlot(Id)!.EnterAsync());
+            found = candidates.Where(Leads).Select(LeaderOn).FirstOrDefault();
+            if (found is { } leader && Array.TrueForAll(nodes, other => Report(other)?.Epoch == leader.Epoch))
+                return true;
+            turns.ForEach(turn => turn.Dispose());
+            turns.Clear();
+            return false;
+        });
+        return new HeldLeader(found!, turns);
+    }
+
+    /// <summary>Puts a value while the leader may change, as a client must: again if it is told that the range is unavailable or the outcome unknown. Nothing else may fail.</summary>
+    public async Task UntilWrittenAsync(int node, string key, string value)
+    {
+        Failure? failure = null;
+        await cluster.UntilAsync(async () => (failure = (await cluster.PutAsync(node, keyspace, key, value)).Failure) is not { Code: ErrorCode.Unavailable or ErrorCode.OutcomeUnknown });
+        Assert.Null(failure);
+    }
 
     /// <summary>Whether all voters have all that any has, and have applied it.</summary>
     public bool IsSettled(params int[] nodes)

@@ -14,6 +14,7 @@ internal sealed class WriteLoad
 
     private readonly GrainDbCluster _cluster;
     private readonly string _keyspace;
+    private readonly TimeSpan _timeout;
     private readonly ConcurrentQueue<(string Key, WriteResult Result)> _done = new();
     private readonly Task _writers;
     private volatile bool _stopped;
@@ -24,7 +25,14 @@ internal sealed class WriteLoad
     /// <param name="keyspace">Where to.</param>
     /// <param name="nodes">One writer through each.</param>
     public WriteLoad(GrainDbCluster cluster, string keyspace, params int[] nodes)
+        : this(cluster, keyspace, GrainDbCluster.Timeout, nodes)
     {
+    }
+
+    /// <summary>The same with another time limit for each write.</summary>
+    public WriteLoad(GrainDbCluster cluster, string keyspace, TimeSpan timeout, params int[] nodes)
+    {
+        _timeout = timeout;
         _cluster = cluster;
         _keyspace = keyspace;
         _writers = Task.WhenAll(nodes.Select((node, writer) => Task.Run(() => WriteAsync(node, $"w{writer}"))));
@@ -73,7 +81,8 @@ internal sealed class WriteLoad
         {
             var number = Interlocked.Increment(ref _begun);
             var key = $"{writer}-{i}";
-            var result = await _cluster.PutAsync(node, _keyspace, key, key);
+            var write = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(key), "text/plain", default, null);
+            var result = await _cluster.Keys(node).WriteAsync(_keyspace, write, new WriteOptions(WriteLevel.Quorum, null), _timeout, TestContext.Current.CancellationToken);
             _done.Enqueue((key, result));
             if (result.Failure is null)
                 Raise(number);
