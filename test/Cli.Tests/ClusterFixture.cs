@@ -17,7 +17,8 @@ public sealed class ClusterFixture : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Cluster = await GrainDbCluster.StartAsync();
+        Cluster = await GrainDbCluster.StartAsync(new() { Patience = Hanging.Limit });
+        Cluster.Nodes[0].Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         User = new User(Cluster.Nodes[0].Address.ToString());
         Client = new GrainDbClient(new GrainDbClientOptions { Endpoints = [User.Endpoint], Timeout = TimeSpan.FromSeconds(60) });
         using var body = new StringContent("""{"family":"eventual","conflict":"siblings","partitions":1}""", Encoding.UTF8, "application/json");

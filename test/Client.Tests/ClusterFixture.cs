@@ -22,7 +22,8 @@ public sealed class ClusterFixture : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        Cluster = await GrainDbCluster.StartAsync();
+        Cluster = await GrainDbCluster.StartAsync(new() { Patience = Hanging.Limit });
+        Cluster.Nodes[0].Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         Client = new GrainDbClient(OptionsFor(Cluster));
         await Client.CreateKeyspaceAsync("carts", KeyspaceKind.Siblings);
         await Client.CreateKeyspaceAsync("hits", KeyspaceKind.Counters);

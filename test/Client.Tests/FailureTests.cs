@@ -15,14 +15,19 @@ public sealed class FailureTests(ClusterFixture fixture)
     public async Task A_lost_answer_counts_once_because_of_the_idempotency_key(bool sendsKeys)
     {
         const int Count = 20;
-        using var client = Connect(new AnswerLosingHandler(sendsKeys));
+        var losses = new AnswerLosingHandler(sendsKeys);
+        using var client = Connect(losses);
         var numbers = client.Keyspace<long>("default", ShopJson.Default);
         var key = $"lost/{sendsKeys}";
 
         for (var i = 0; i < Count; i++)
             await numbers.IncrementAsync(key, cancellationToken: Ending);
 
-        Assert.Equal(sendsKeys ? Count : 2 * Count, (await fixture.Client.Keyspace<long>("default", ShopJson.Default).GetAsync(key, Ending))!.Value);
+        var counted = (await fixture.Client.Keyspace<long>("default", ShopJson.Default).GetAsync(key, Ending))!.Value;
+        if (sendsKeys)
+            Assert.Equal(Count, counted);
+        else
+            Assert.InRange(counted, 2L * Count, losses.Requests); // an attempt that failed by itself may have counted too
     }
 
     [Theory]
@@ -50,16 +55,15 @@ public sealed class FailureTests(ClusterFixture fixture)
     public async Task The_death_of_the_node_in_use_loses_no_write_counts_none_twice_and_leaves_no_gap_in_a_watch()
     {
         const int Writers = 8;
-        const int Before = 100;
-        const int After = 200;
+        var roundsBefore = Effort.Of(24, 100);
         await using var cluster = await GrainDbCluster.StartAsync();
         using var client = new GrainDbClient(ClusterFixture.OptionsFor(cluster));
         var texts = client.Keyspace("default");
         var from = await texts.PutAsync("begin", "", cancellationToken: Ending);
         var written = new ConcurrentDictionary<string, string>();
         var counted = new StrongBox<long>();
-        var (isWarm, isKilled) = (new TaskCompletionSource(), new StrongBox<bool>());
-        var left = After;
+        var (isWarm, isKilled) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new StrongBox<bool>());
+        var left = Effort.Of(40, 200); // rounds after the death
 
         var seen = new List<(string Key, string Version)>();
         var watch = Task.Run(
@@ -87,9 +91,9 @@ public sealed class FailureTests(ClusterFixture fixture)
                             var count = long.Parse((await txn.GetAsync(texts, $"count/{writer}", Ending))?.Value.Text ?? "0");
                             await txn.PutAsync(texts, $"count/{writer}", $"{count + 1}", cancellationToken: Ending);
                         },
-                        new TransactionOptions { RetryFor = TimeSpan.FromSeconds(60) },
+                        new TransactionOptions { RetryFor = Hanging.Limit },
                         Ending);
-                    if (Interlocked.Increment(ref counted.Value) == Before)
+                    if (Interlocked.Increment(ref counted.Value) == roundsBefore)
                         isWarm.SetResult();
                 }
             },
@@ -113,16 +117,21 @@ public sealed class FailureTests(ClusterFixture fixture)
 
     private GrainDbClient Connect(HttpMessageHandler handler) => new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System));
 
-    /// <summary>Loses the first answer to every transaction. It can also play a client that sends no idempotency keys.</summary>
+    /// <summary>Loses the first successful answer to every transaction. It can also play a client that sends no idempotency keys.</summary>
     private sealed class AnswerLosingHandler(bool sendsKeys) : DelegatingHandler(new SocketsHttpHandler())
     {
         private bool _isRepeated;
+
+        public long Requests { get; private set; }
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (!sendsKeys)
                 request.Headers.Remove("Idempotency-Key");
+            Requests++;
             var response = await base.SendAsync(request, cancellationToken);
+            if (!response.IsSuccessStatusCode)
+                return response;
             _isRepeated = !_isRepeated;
             if (!_isRepeated)
                 return response;

@@ -98,8 +98,10 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
     public async Task A_scan_shows_one_snapshot_over_all_pages()
     {
         const int Count = 1_100; // a page has 1 000
-        await Parallel.ForAsync(0, Count, new ParallelOptions { CancellationToken = Ending, MaxDegreeOfParallelism = 32 }, async (i, ending) =>
-            await _texts.PutAsync($"scan/{i:D4}", $"{i}", cancellationToken: ending));
+        var rows = new TransactionRequest();
+        for (var row = 0; row < Count; row++)
+            rows.Put(_texts, $"scan/{row:D4}", (Blob)"value");
+        await fixture.Client.TransactAsync(rows, Ending);
 
         var keys = new List<string>();
         await foreach (var entry in _texts.ScanAsync(KeyRange.Prefix("scan/")).WithCancellation(Ending))
@@ -123,7 +125,7 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
 
         foreach (var node in fixture.Cluster.Nodes)
         {
-            using var client = new GrainDbClient(node.Address.ToString());
+            using var client = new GrainDbClient($"{node.Address};Timeout=60");
             Assert.Equal("mine", (await client.Keyspace("default").In(new Session(session.Token)).GetAsync("session", Ending))?.Value.Text);
         }
 

@@ -26,7 +26,7 @@ public sealed class ServicesTests(ClusterFixture fixture)
     private ServiceProvider Provide(string connectionName)
     {
         var endpoints = string.Join(", ", fixture.Cluster.Nodes.Select(node => node.Address));
-        var configuration = new ConfigurationBuilder().AddInMemoryCollection([new("ConnectionStrings:graindb", endpoints)]).Build();
+        var configuration = new ConfigurationBuilder().AddInMemoryCollection([new("ConnectionStrings:graindb", $"{endpoints};Timeout=60")]).Build();
         return new ServiceCollection().AddSingleton<IConfiguration>(configuration).AddGrainDbClient(connectionName).BuildServiceProvider();
     }
 }

@@ -13,14 +13,18 @@ public sealed class TransactionTests(ClusterFixture fixture)
     {
         const int Clients = 8;
         var runs = 0;
+        var haveRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => _db.TransactAsync(
             async txn =>
             {
-                Interlocked.Increment(ref runs);
                 var count = await txn.GetAsync(_numbers, "txn/count", Ending);
+                if (Interlocked.Increment(ref runs) == Clients)
+                    haveRead.SetResult();
+                await haveRead.Task.WaitAsync(Hanging.Limit, Ending); // all read before the first one writes, so they must conflict
                 await txn.PutAsync(_numbers, "txn/count", (count?.Value ?? 0) + 1, cancellationToken: Ending);
             },
-            cancellationToken: Ending)));
+            new TransactionOptions { RetryFor = Hanging.Limit },
+            Ending)));
 
         Assert.Equal(Clients, (await _numbers.GetAsync("txn/count", Ending))!.Value);
         Assert.True(runs > Clients, "the transactions met no conflict, so this proves nothing");

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
@@ -38,7 +39,7 @@ public sealed class GrainDbClusterTests
     {
         await using var cluster = await GrainDbCluster.StartAsync();
 
-        using var refused = await cluster.Nodes[0].Http.PostAsync(new Uri("/v1/nodes/node2/drain", UriKind.Relative), content: null, Token);
+        using var refused = await SendAsync(cluster.Nodes[0], HttpMethod.Post, "/v1/nodes/node2/drain");
 
         Assert.Equal(HttpStatusCode.Conflict, refused.StatusCode);
         Assert.Contains("would_lose_replicas", await refused.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
@@ -89,7 +90,7 @@ public sealed class GrainDbClusterTests
 
         foreach (var node in cluster.Nodes)
         {
-            using var answer = await node.Http.GetAsync(new Uri(Key, UriKind.Relative), Token);
+            using var answer = await SendAsync(node, HttpMethod.Get, Key);
             Assert.Equal(HttpStatusCode.NotFound, answer.StatusCode);
         }
     }
@@ -97,17 +98,22 @@ public sealed class GrainDbClusterTests
     [Fact]
     public async Task A_node_whose_clock_is_wrong_leaves_service_until_it_is_right()
     {
+        const string WrongClock = "the wall clock of node3 is ";
         await using var cluster = await GrainDbCluster.StartAsync();
         var node = cluster.Nodes[2];
 
         await cluster.ClockAsync(node, TimeSpan.FromSeconds(5));
 
-        Assert.Contains("the wall clock of node3 is 5.", await WhyNotReadyAsync(node), StringComparison.Ordinal);
-        Assert.Null(await WhyNotReadyAsync(cluster.Nodes[0]));
+        Assert.NotNull(await WhyNotReadyAsync(node));
+        var why = await UntilReadinessAsync(node, reason => reason.StartsWith(WrongClock, StringComparison.Ordinal));
+        Assert.Contains(" s ahead of ", why, StringComparison.Ordinal);
+        Assert.InRange(double.Parse(why[WrongClock.Length..].Split(' ')[0]), 4.0, 6.0); // a reading of another clock can be wrong by half a second
+        await UntilReadinessAsync(cluster.Nodes[0], reason => reason.Length == 0);
 
         await cluster.ClockAsync(node, TimeSpan.Zero);
 
-        Assert.Null(await WhyNotReadyAsync(node));
+        Assert.DoesNotContain(WrongClock, await WhyNotReadyAsync(node) ?? "", StringComparison.Ordinal);
+        await UntilReadinessAsync(node, reason => reason.Length == 0);
     }
 
     [Fact]
@@ -147,12 +153,42 @@ public sealed class GrainDbClusterTests
 
     private static Task<string?> WhyNotReadyAsync(ClusterNode node) => node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(Token);
 
+    /// <summary>Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the meta range answers late.</summary>
+    private static async Task<string> UntilReadinessAsync(ClusterNode node, Func<string, bool> isExpected)
+    {
+        var waited = Stopwatch.StartNew();
+        while (true)
+        {
+            var reason = await WhyNotReadyAsync(node) ?? "";
+            if (isExpected(reason))
+                return reason;
+            Assert.True(waited.Elapsed < Hanging.Limit, $"{node} still says '{reason}'");
+            await Task.Delay(10, Token); // there is no event to wait for
+        }
+    }
+
     private static async Task PutAsync(ClusterNode node, string value, string query = "")
     {
         using var content = new StringContent(value);
-        using var answer = await node.Http.PutAsync(new Uri(Key + query, UriKind.Relative), content, Token);
+        using var answer = await SendAsync(node, HttpMethod.Put, Key + query, content);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Token));
     }
 
-    private static Task<string> GetAsync(ClusterNode node) => node.Http.GetStringAsync(new Uri(Key, UriKind.Relative), Token);
+    private static async Task<string> GetAsync(ClusterNode node)
+    {
+        using var answer = await SendAsync(node, HttpMethod.Get, Key);
+        var text = await answer.Content.ReadAsStringAsync(Token);
+        Assert.True(answer.IsSuccessStatusCode, text);
+        return text;
+    }
+
+    /// <summary>Sends with the longest time limit. A PUT has an idempotency key, so that the node finds out its outcome when the leader changes.</summary>
+    private static async Task<HttpResponseMessage> SendAsync(ClusterNode node, HttpMethod method, string path, HttpContent? content = null)
+    {
+        using var request = new HttpRequestMessage(method, path) { Content = content };
+        request.Headers.Add("GrainDb-Timeout", "60s");
+        if (method == HttpMethod.Put)
+            request.Headers.Add("Idempotency-Key", Guid.NewGuid().ToString("N"));
+        return await node.Http.SendAsync(request, Token);
+    }
 }

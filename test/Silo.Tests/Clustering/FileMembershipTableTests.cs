@@ -160,14 +160,14 @@ public sealed class FileMembershipTableTests : IDisposable
     public async Task Of_racing_changes_on_one_version_exactly_one_wins()
     {
         const int Racers = 8;
-        const int Rounds = 25;
+        var rounds = Effort.Of(8, 25);
         var tables = await Task.WhenAll(Enumerable.Range(0, Racers).Select(_ => _fixture.StartTableAsync()));
         var entry = _fixture.NewRunningEntry();
         var start = (await tables[0].ReadAll()).Version.Next();
         var inserted = await Task.WhenAll(tables.Select(table => Task.Run(() => table.InsertRow(entry, start), TestContext.Current.CancellationToken)));
         Assert.Single(inserted, true);
 
-        for (var round = 0; round < Rounds; round++)
+        for (var round = 0; round < rounds; round++)
         {
             var data = await tables[0].ReadAll();
             var etag = data.TryGet(entry.SiloAddress)!.Item2;
@@ -175,14 +175,14 @@ public sealed class FileMembershipTableTests : IDisposable
             Assert.Single(updated, true);
         }
 
-        Assert.Equal(1 + Rounds, (await tables[1].ReadAll()).Version.Version);
+        Assert.Equal(1 + rounds, (await tables[1].ReadAll()).Version.Version);
     }
 
     [Fact]
     public async Task No_change_is_lost_when_all_repeat_until_they_win()
     {
         const int Writers = 6;
-        const int Changes = 20;
+        var changes = Effort.Of(5, 20);
         var tables = await Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => _fixture.StartTableAsync()));
         var entries = tables.Select(_ => _fixture.NewRunningEntry()).ToList();
         await Task.WhenAll(tables.Zip(entries, (table, entry) => Task.Run(async () =>
@@ -191,7 +191,7 @@ public sealed class FileMembershipTableTests : IDisposable
             {
             }
 
-            for (var change = 1; change <= Changes; change++)
+            for (var change = 1; change <= changes; change++)
             {
                 while (true)
                 {
@@ -206,8 +206,8 @@ public sealed class FileMembershipTableTests : IDisposable
         }, TestContext.Current.CancellationToken)));
 
         var end = await tables[0].ReadAll();
-        Assert.Equal(Writers * (1 + Changes), end.Version.Version);
-        Assert.All(end.Members, member => Assert.Equal(1 + Changes, member.Item1.UpdateZone));
+        Assert.Equal(Writers * (1 + changes), end.Version.Version);
+        Assert.All(end.Members, member => Assert.Equal(1 + changes, member.Item1.UpdateZone));
         Assert.Equal(Writers, end.Members.Count);
     }
 }

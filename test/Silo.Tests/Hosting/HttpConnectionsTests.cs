@@ -20,7 +20,7 @@ public sealed class HttpConnectionsTests
     public async Task A_connection_that_was_made_is_answered_however_close_to_the_end()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        using var connections = new HttpConnections(TimeProvider.System);
+        using var connections = new HttpConnections(new PatientTime());
         await using var server = await StartAsync(connections, async response =>
         {
             await Task.Yield();
@@ -39,7 +39,7 @@ public sealed class HttpConnectionsTests
         while (Volatile.Read(ref answered) < 10 * Clients && !clients.Exists(client => client.IsCompleted))
             await Task.Yield();
 
-        await connections.DrainAsync();
+        await connections.DrainAsync().WaitAsync(Hanging.Limit, cancellationToken);
         await server.StopAsync(cancellationToken);
 
         await Task.WhenAll(clients);
@@ -49,10 +49,12 @@ public sealed class HttpConnectionsTests
     public async Task A_request_under_way_is_waited_for_and_an_idle_connection_is_not()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        using var connections = new HttpConnections(TimeProvider.System);
+        using var connections = new HttpConnections(new PatientTime());
+        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await StartAsync(connections, async response =>
         {
+            arrived.SetResult();
             await release.Task;
             await response.WriteAsync("answered", CancellationToken.None);
         });
@@ -60,8 +62,9 @@ public sealed class HttpConnectionsTests
         using var idle = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await idle.ConnectAsync(endPoint, cancellationToken);
         var asking = AskAsync(endPoint, cancellationToken);
+        await arrived.Task.WaitAsync(Hanging.Limit, cancellationToken);
 
-        await connections.DrainAsync();
+        await connections.DrainAsync().WaitAsync(Hanging.Limit, cancellationToken);
         var stopping = server.StopAsync(cancellationToken);
         Assert.False(asking.IsCompleted);
         release.SetResult();
@@ -108,5 +111,11 @@ public sealed class HttpConnectionsTests
         using var stream = new NetworkStream(socket);
         using var reader = new StreamReader(stream, Encoding.ASCII);
         return await reader.ReadToEndAsync(cancellationToken);
+    }
+
+    /// <summary>Timers run, but no time limit ends. So a drain ends because the connections are done or idle, never because the machine stood still.</summary>
+    private sealed class PatientTime : TimeProvider
+    {
+        public override long GetTimestamp() => 0;
     }
 }

@@ -91,6 +91,7 @@ public sealed class EmbeddedTests : IDisposable
         await using var process = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellation);
         using var client = new HttpClient();
+        client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, string body)
         {
             using var request = new HttpRequestMessage(method, new Uri(url + path)) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
@@ -106,7 +107,10 @@ public sealed class EmbeddedTests : IDisposable
         string[] paths = ["/v1/sagas/s-1?wait=60s", "/v1/sagas/s-1/history?from=1&wait=60s", "/v1/watch/default?wait=60s", "/v1/watch/default", "/v1/sagas/s-1/events"];
         var waiting = paths.Select(path => client.GetStringAsync(new Uri(url + path), cancellation)).ToList();
         while (ActiveRequests(await client.GetStringAsync(new Uri($"{url}/metrics"), cancellation)) <= paths.Length)
+        {
+            Assert.DoesNotContain(waiting, answer => answer.IsCompleted); // or the number would never be reached
             await Task.Delay(20, cancellation); // between two questions to another process
+        }
 
         process.Terminate();
 

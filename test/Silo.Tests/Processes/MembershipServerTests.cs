@@ -42,9 +42,12 @@ public sealed class MembershipServerTests : IDisposable
     private async Task ComesBackAsync(string membership)
     {
         using var client = new HttpClient { Timeout = Hanging.Limit };
+        client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         await RunAsync(async port =>
         {
-            using var written = await client.PutAsync(new Uri($"http://127.0.0.1:{port}/v1/kv/default/greeting"), new StringContent("hello"), Cancelled);
+            using var request = new HttpRequestMessage(HttpMethod.Put, $"http://127.0.0.1:{port}/v1/kv/default/greeting") { Content = new StringContent("hello") };
+            request.Headers.Add("Idempotency-Key", "greeting"); // so the node finds out the outcome when the leader changes
+            using var written = await client.SendAsync(request, Cancelled);
             Assert.True(written.IsSuccessStatusCode, $"{written.StatusCode}");
         });
         await RunAsync(async port =>

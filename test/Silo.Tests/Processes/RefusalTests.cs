@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Xunit;
@@ -23,7 +24,8 @@ public sealed class RefusalTests : IDisposable
     private static string LastOfTwoLines(GrainDbProcess process)
     {
         var lines = process.Errors.TrimEnd('\n').Split('\n').Where(line => !line.Contains(" info: ", StringComparison.Ordinal)).ToList();
-        Assert.Equal(2, lines.Count);
+        if (lines.Count != 2)
+            Assert.Fail(process.Errors);
         Assert.StartsWith("configuration: ", lines[0], StringComparison.Ordinal);
         return lines[1];
     }
@@ -54,6 +56,9 @@ public sealed class RefusalTests : IDisposable
         await using var process = GrainDbProcess.Start(
             _directory.Path, "--node", "a", "--membership", "file:m", "--bootstrap", "a", "--http", url, "--silo-port", "0", "--gateway-port", "0", "--insecure-network", "10.0.0.0/24");
         await process.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
+        var waited = Stopwatch.StartNew();
+        while (!process.Errors.Contains("graindb: WARNING: ", StringComparison.Ordinal) && waited.Elapsed < Hanging.Limit)
+            await Task.Delay(20, TestContext.Current.CancellationToken); // another thread reads the output of the process
         Assert.Contains(
             "graindb: WARNING: this node serves the network 10.0.0.0/24 without authentication: every machine there can read and change all data\n", process.Errors, StringComparison.Ordinal);
     }
@@ -91,7 +96,7 @@ public sealed class RefusalTests : IDisposable
     public async Task A_second_process_on_the_same_data()
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
-        await using var first = GrainDbProcess.Start(_directory.Path, "--http", url);
+        await using var first = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
         await first.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         Assert.Equal(
             $"graindb: --data {_directory["data"]}: in use by another graindb process ({_directory["data/embedded.lock"]} is locked)",

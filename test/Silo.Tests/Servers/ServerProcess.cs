@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using GrainDb.Silo.Configuration;
 
 namespace GrainDb.Silo.Tests.Servers;
 
@@ -10,7 +8,7 @@ internal abstract class ServerProcess : IAsyncDisposable
     private readonly TemporaryDirectory _directory = new();
     private Process? _process;
 
-    public int Port { get; } = FreePorts.Take(IPAddress.Loopback, 1)[0];
+    public int Port { get; } = TestPorts.Take();
 
     public const string Password = "se-cret";
 

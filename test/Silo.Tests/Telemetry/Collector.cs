@@ -51,7 +51,7 @@ internal sealed class Collector : IAsyncDisposable
     public async Task<Export> ReceivesAsync(string path, string[] texts, CancellationToken cancellationToken)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(TimeSpan.FromSeconds(120));
+        patience.CancelAfter(Hanging.Limit);
         while (true)
         {
             if (Received.FirstOrDefault(export => export.Path == path && texts.All(text => export.Body.Contains(text, StringComparison.Ordinal))) is { } found)

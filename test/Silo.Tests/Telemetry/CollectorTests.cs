@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using Xunit;
 
@@ -49,13 +50,12 @@ public sealed class CollectorTests : IDisposable
     [Fact]
     public async Task The_log_says_that_a_collector_cannot_be_reached()
     {
-        string url;
-        await using (var gone = await Collector.StartAsync(isGrpc: true))
-            url = gone.Url;
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = Start(new() { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = url }, out _);
+        var waited = Stopwatch.StartNew();
         while (!process.Errors.Contains("Cannot export metrics or traces to the collector", StringComparison.Ordinal))
         {
-            Assert.False(process.HasExited, process.Errors);
+            Assert.False(process.HasExited || waited.Elapsed > Hanging.Limit, process.Errors);
             await Task.Delay(20, TestContext.Current.CancellationToken); // a line of another process
         }
     }

@@ -45,6 +45,7 @@ public sealed class ReleaseData : IAsyncLifetime
 
         var warehouse = await Warehouse.StartAsync();
         Client.BaseAddress = new Uri($"http://127.0.0.1:{TestPorts.Take()}");
+        Client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s"); // first requests wait for elections, and for transactions that were cut off
         var settings = new Dictionary<string, string?>
         {
             ["GrainDb:LogLevel"] = "Warning",

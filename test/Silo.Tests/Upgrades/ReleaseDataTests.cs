@@ -38,7 +38,7 @@ public sealed class ReleaseDataTests(ReleaseData data)
     public async Task Versions_and_contexts_of_the_last_release_hold_for_new_writes()
     {
         var version = data.Before.Single(answer => answer.Path == "/v1/kv/shop/greeting").Etag!;
-        await data.SendAsync(HttpMethod.Put, "/v1/kv/shop/greeting", "hello 5", "text/plain", ("If-Match", version));
+        await data.SendAsync(HttpMethod.Put, "/v1/kv/shop/greeting", "hello 5", "text/plain", ("If-Match", version), ("Idempotency-Key", "put-2"));
         Assert.Equal(
             ["hello 5", "hello 4", "hello 3", "hello 2", "hello 1"],
             (await GetAsync("/v1/history/shop/greeting")).GetProperty("versions").EnumerateArray().Select(each => each.GetProperty("value").GetString()));
