@@ -283,7 +283,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         foreach (var node in right)
             await UntilAsync(async () => FollowsItsClock(node) && await WhyNotReadyAsync(node) is null, $"{node} follows its clock");
         foreach (var node in running.Except(right))
-            await UntilAsync(async () => await WhyNotReadyAsync(node) is not null, $"{node} finds its clock wrong");
+            await UntilAsync(async () => await WhyNotReadyAsync(node) is { } why && why.Contains("clock", StringComparison.Ordinal), $"{node} finds its clock wrong");
     }
 
     private static bool FollowsItsClock(ClusterNode node) => IsNear(node.Clock.GetUtcNow() - node.Silo.ServiceProvider.GetRequiredService<DatabaseTime>().Agreed);

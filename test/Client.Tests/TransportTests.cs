@@ -123,6 +123,14 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task An_error_of_the_socket_is_no_answer()
+    {
+        _script.Always(() => throw new System.Net.Sockets.SocketException());
+
+        Assert.Equal(("no_answer", Outcome.Unknown), await FailAsync(PutAsync));
+    }
+
+    [Fact]
     public async Task A_read_is_never_applied()
     {
         _script.Always(Break);

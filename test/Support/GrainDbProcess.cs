@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -90,7 +91,7 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
                     return await answer.Content.ReadAsStringAsync(cancellationToken);
             }
             catch (Exception exception) when (deadline.Elapsed < Hanging.Limit
-                && (exception is HttpRequestException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)))
+                && (exception is HttpRequestException or IOException or SocketException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)))
             {
                 // Does not listen yet, or has no time to answer.
             }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using GrainDb.Client.Watching;
 
 namespace GrainDb.Client.Http;
@@ -130,7 +131,7 @@ internal sealed class Transport : IDisposable
 
     /// <summary>Whether an exception means that the whole answer did not come. The caller's own cancellation is something else.</summary>
     public static bool IsNoAnswer(Exception exception, CancellationToken cancellationToken) =>
-        exception is HttpRequestException or IOException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
+        exception is HttpRequestException or IOException or SocketException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
     private Endpoints.Endpoint Choose()
     {

@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Saga definitions, stored as rows of <c>system.sagas</c>. They never change, so this node caches those that it has read.</summary>
-internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaServiceRegistry services)
+internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaServiceRegistry services, IEnumerable<SagaDefinition> builtIn)
 {
     /// <summary>Beyond this number the cache is cleared.</summary>
     private const int MaxKnown = 1_000;
@@ -58,6 +58,15 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
         if (_known.TryGetValue((name, version), out var known))
             return (null, known);
         var stored = await ReadAsync(name, version, timeout, cancellationToken);
+
+        // A node is ready before BuiltInSagas has stored them.
+        if (stored.Failure is { Code: ErrorCode.SagaDefinitionNotFound } && builtIn.FirstOrDefault(own => own.Name == name && own.Version == version) is { } missing)
+        {
+            stored = await PutAsync(missing, stamp: null, timeout, cancellationToken);
+            if (stored.Failure is { } failure)
+                return (Failure.NotApplied(ErrorCode.Unavailable, $"the definition '{name}' is not stored yet: {failure.Detail}"), null);
+        }
+
         if (stored.Failure is not null)
             return (stored.Failure, null);
         var definition = SagaDefinitionJson.Read(name, version, stored.Definition!.Definition.Span, out var problems)
@@ -79,9 +88,10 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
             cancellationToken);
         if (page.Failure is { } failure)
             return (SagaRows.ToUnavailable(failure), null);
-        return page.Items.Count == 0
+        var newest = page.Items.Count > 0 ? VersionOf(page.Items[0].Key) : builtIn.Where(own => own.Name == name).Max(own => (int?)own.Version);
+        return newest is null
             ? (Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, $"there is no definition '{name}'"), null)
-            : await FindAsync(name, VersionOf(page.Items[0].Key), timeout, cancellationToken);
+            : await FindAsync(name, newest.Value, timeout, cancellationToken);
     }
 
     /// <summary>Returns a definition as it is stored.</summary>

@@ -104,7 +104,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await Cluster.UntilAsync(() => Task.FromResult(Meta.BackupJobs.Any(row => row.AreDefaultsBack)));
         Assert.False(await HasAsync("default", "a"));
         Assert.NotNull(Meta.FindActive("cache"));
-        await Cluster.UntilAsync(async () => (await Cluster.Service<SagaDefinitions>(0).FindNewestAsync(ProcessOrder.DefinitionName, GrainDbCluster.Timeout, Cancellation)).Failure is null);
+        await Cluster.UntilAsync(async () => (await Cluster.Service<SagaDefinitions>(0).ReadAsync(ProcessOrder.DefinitionName, 1, GrainDbCluster.Timeout, Cancellation)).Failure is null);
         await _nodes.RestoreAsync(new("a"));
         Assert.True(await HasAsync("shop", "z"));
     }

@@ -143,6 +143,17 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     }
 
     [Fact]
+    public async Task A_built_in_definition_is_stored_when_a_saga_needs_it_before_the_node_came_to_it()
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        SagaDefinition[] builtIn = [new("early", 1, ProcessOrder.Definition.Steps, null)];
+        var definitions = new SagaDefinitions(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Keys(0), cluster.Nodes.Service<SagaServiceRegistry>(0), builtIn);
+
+        Assert.Null((await definitions.FindNewestAsync("early", GrainDbCluster.Timeout, cancellationToken)).Failure);
+        Assert.Null((await cluster.Sagas(1).FindDefinitionAsync("early", 1, GrainDbCluster.Timeout, cancellationToken)).Failure);
+    }
+
+    [Fact]
     public async Task A_row_that_is_set_is_new_once_and_a_repeated_request_does_nothing()
     {
         var sku = cluster.NewName("apple");

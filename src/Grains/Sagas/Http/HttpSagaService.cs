@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Errors;
@@ -93,7 +94,7 @@ internal sealed class HttpSagaService(
                 ? new SagaCallResult(SagaCallStatus.Transient, default, $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {exception.Message}")
                 : new SagaCallResult(SagaCallStatus.Unknown, default, $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.Message}");
         }
-        catch (IOException exception)
+        catch (Exception exception) when (exception is IOException or SocketException)
         {
             return new SagaCallResult(SagaCallStatus.Unknown, default, $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the answer: {exception.Message}");
         }

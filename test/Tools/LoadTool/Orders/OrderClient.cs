@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json;
 
 namespace GrainDb.LoadTool.Orders;
@@ -54,7 +55,7 @@ internal sealed class OrderClient(HttpClient http, IReadOnlyList<string> endpoin
                     throw new InvalidDataException(failure);
             }
             catch (Exception exception) when (
-                exception is HttpRequestException or JsonException or IOException
+                exception is HttpRequestException or JsonException or IOException or SocketException
                 || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
             {
                 failure = $"{message.Method} {message.RequestUri}: {exception.Message}";
