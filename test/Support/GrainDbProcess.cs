@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -22,6 +23,7 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+        start.Environment.TryAdd("DOTNET_TieredPGO", "0"); // it ends before compiling by profile pays
         foreach (var (key, value) in environment ?? new Dictionary<string, string>())
             start.Environment[key] = value;
         _process = new Process { StartInfo = start };
@@ -89,7 +91,7 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
                     return await answer.Content.ReadAsStringAsync(cancellationToken);
             }
             catch (Exception exception) when (deadline.Elapsed < Hanging.Limit
-                && (exception is HttpRequestException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)))
+                && (exception is HttpRequestException or IOException or SocketException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)))
             {
                 // Does not listen yet, or has no time to answer.
             }

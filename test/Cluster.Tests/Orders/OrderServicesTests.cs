@@ -110,15 +110,15 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     public async Task Sixty_four_who_meet_at_one_article_and_one_account_all_get_on()
     {
         const int Clients = 64;
-        const int Each = 8;
+        var each = Effort.Of(4, 8);
         var (apple, account) = (cluster.NewName("apple"), cluster.NewName("account"));
-        await cluster.SetStockAsync(apple, (Clients * Each) - 100);
-        await cluster.SetBalanceAsync(account, $"{(Clients * Each) - 200}");
+        await cluster.SetStockAsync(apple, (Clients * each) - 100);
+        await cluster.SetBalanceAsync(account, $"{(Clients * each) - 200}");
 
         var results = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
         {
             var completed = (Reserved: 0, Charged: 0);
-            for (var i = 0; i < Each; i++)
+            for (var i = 0; i < each; i++)
             {
                 var saga = cluster.NewName("saga");
                 var reserved = await cluster.ReserveAsync(client % 3, saga, isUndo: false, (apple, 1));
@@ -130,7 +130,7 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
             return completed;
         }));
 
-        Assert.Equal(((Clients * Each) - 100, (Clients * Each) - 200), (results.Sum(result => result.Reserved), results.Sum(result => result.Charged)));
+        Assert.Equal(((Clients * each) - 100, (Clients * each) - 200), (results.Sum(result => result.Reserved), results.Sum(result => result.Charged)));
         Assert.Equal((0, "0.00"), (await cluster.StockAsync(apple), await cluster.BalanceAsync(account)));
     }
 
@@ -140,6 +140,17 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
         Assert.Empty(ProcessOrder.Definition.FindProblems());
         var services = cluster.Nodes.Service<IEnumerable<ISagaService>>(0).ToDictionary(service => service.Name);
         Assert.All(ProcessOrder.Definition.Steps, step => Assert.Equal(step.Compensation, services[step.Service].Actions[step.Action]));
+    }
+
+    [Fact]
+    public async Task A_built_in_definition_is_stored_when_a_saga_needs_it_before_the_node_came_to_it()
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        SagaDefinition[] builtIn = [new("early", 1, ProcessOrder.Definition.Steps, null)];
+        var definitions = new SagaDefinitions(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Keys(0), cluster.Nodes.Service<SagaServiceRegistry>(0), builtIn);
+
+        Assert.Null((await definitions.FindNewestAsync("early", GrainDbCluster.Timeout, cancellationToken)).Failure);
+        Assert.Null((await cluster.Sagas(1).FindDefinitionAsync("early", 1, GrainDbCluster.Timeout, cancellationToken)).Failure);
     }
 
     [Fact]
