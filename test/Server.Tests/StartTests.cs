@@ -2,6 +2,7 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Xunit;
 
 namespace GrainDb.Server.Tests;

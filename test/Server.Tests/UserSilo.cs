@@ -45,6 +45,7 @@ public sealed class UserSilo : IAsyncLifetime
                 Configure?.Invoke(options);
             })
             .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
+            .Configure<ConnectionOptions>(options => options.OpenConnectionTimeout = Hanging.Limit)
             .Configure<SiloOptions>(options => options.SiloName = "the-name-of-the-node-wins"));
         _host = builder.Build();
         await _host.StartAsync().WaitAsync(Hanging.Limit);
@@ -54,7 +55,9 @@ public sealed class UserSilo : IAsyncLifetime
     {
         if (_host is not null)
         {
-            await _host.StopAsync().WaitAsync(Hanging.Limit);
+            // Orleans refuses to stop a silo whose start failed, although its earlier stages run.
+            var hasStarted = Get<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested;
+            await (hasStarted ? _host.StopAsync() : Get<ISiloLifecycleSubject>().OnStop(CancellationToken.None)).WaitAsync(Hanging.Limit);
             _host.Dispose();
         }
 
