@@ -53,11 +53,10 @@ public sealed class UserSilo : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        if (_host is not null)
+        // Orleans cannot stop a silo whose start failed. It ends with the process.
+        if (_host is not null && Get<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested)
         {
-            // Orleans refuses to stop a silo whose start failed, although its earlier stages run.
-            var hasStarted = Get<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested;
-            await (hasStarted ? _host.StopAsync() : Get<ISiloLifecycleSubject>().OnStop(CancellationToken.None)).WaitAsync(Hanging.Limit);
+            await _host.StopAsync().WaitAsync(Hanging.Limit);
             _host.Dispose();
         }
 
