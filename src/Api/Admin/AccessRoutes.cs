@@ -32,5 +32,8 @@ internal static class AccessRoutes
             .WithQuery("cursor", "The cursor of the previous page.")
             .WithQuery("limit", $"Most entries of a page, 1 to {AuditApi.MaxLimit}; {AuditApi.DefaultLimit} by default.", JsonSchemaType.Integer)
             .WithAnswer(StatusCodes.Status200OK, "A page of entries.", typeof(AuditPage));
+        routes.MapGet("/v1/whoami", CallerApi.Get).Needs(Permission.ScopedReader).WithTags("Access").WithName("getCaller")
+            .WithSummary("Get your own role and scopes").WithDescription("Describes the API key of this request.")
+            .WithAnswer(StatusCodes.Status200OK, "What the caller may do.", typeof(CallerView));
     }
 }

@@ -82,7 +82,7 @@ public sealed class RoleTests(ClosedServer server)
         Assert.Equal(
             [
                 "GET /", "GET /docs/", "GET /docs/scalar.js", "GET /health/live", "GET /health/ready", "GET /health/startup", "GET /openapi/v1.json", "GET /problems/code",
-                "GET /v1/conflicts", "GET /v1/keyspaces", "GET /v1/txn/id", "POST /v1/batch", "POST /v1/conflicts/id/resolve", "POST /v1/transact", "POST /v1/txn",
+                "GET /v1/conflicts", "GET /v1/keyspaces", "GET /v1/txn/id", "GET /v1/whoami", "POST /v1/batch", "POST /v1/conflicts/id/resolve", "POST /v1/transact", "POST /v1/txn",
             ],
             admitted.Order(StringComparer.Ordinal));
     }
