@@ -26,6 +26,12 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
     {
         // Without a route the answer is 404 or 405, which every key may get.
         var permission = context.GetEndpoint() is RouteEndpoint route ? route.Metadata.GetMetadata<Permission>() : Permission.ScopedReader;
+        if (permission is { IsOpen: true })
+        {
+            await next(context);
+            return;
+        }
+
         if (permission is { IsProbe: true } && options.HasOpenProbes && context.Request.Headers.Authorization.Count == 0)
         {
             await ProbeAsync(context);

@@ -18,6 +18,9 @@ internal sealed record Permission(Role Role)
 
     public static readonly Permission Probe = Manual with { IsProbe = true };
 
+    /// <summary>For the files of the console, which must load before it can ask for a key.</summary>
+    public static readonly Permission Open = Manual with { IsOpen = true };
+
     /// <summary>Whether keys with scopes pass too. The route's handler must then check everything that it touches with the <see cref="Caller"/>.</summary>
     public bool AdmitsScopes { get; init; }
 
@@ -29,6 +32,9 @@ internal sealed record Permission(Role Role)
 
     /// <summary>Whether <see cref="ApiOptions.HasOpenProbes"/> opens the route.</summary>
     public bool IsProbe { get; init; }
+
+    /// <summary>Whether the route needs no key at all.</summary>
+    public bool IsOpen { get; init; }
 
     public static string NameOf(Role role) => role.ToString().ToLowerInvariant();
 }

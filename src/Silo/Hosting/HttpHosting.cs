@@ -51,6 +51,7 @@ public static class HttpHosting
         if (!options.RequiresKeys || options.AllowedHosts.Count > 0) // a foreign web page has no key
             application.UseMiddleware<HostNames>(options);
         application.MapStartPage(options);
+        application.MapConsole(options.RequiresKeys);
         application.MapHealth();
         application.MapPrometheusScrapingEndpoint("/metrics").WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).WithCacheControl(Caching.NotStored)
             .Needs(Permission.Reader with { IsPage = true });

@@ -49,6 +49,7 @@ internal static class StartPage
             <body>
             <h1>GrainDb</h1>
             <p>{{HtmlEncoder.Default.Encode(Usage.Version)}}, a distributed, transactional key-value database.</p>
+            <p><strong><a href="/console">Open the console</a></strong> to see the health of the cluster, its keys and its sagas.</p>
             <h2>Try it</h2>
             <p>Store a value, read it, see its versions:</p>
             <pre>{{curl}} -X PUT -d hello {{url}}/v1/kv/default/greeting

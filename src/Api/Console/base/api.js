@@ -1,0 +1,52 @@
+// Calls the public HTTP API with the caller's key.
+import { parseKeeping } from './json.js';
+
+const READ_SECONDS = 4;
+const WRITE_SECONDS = 15;
+/** Added to the server's time limit, so that its explanation arrives before the browser gives up. */
+const GRACE_SECONDS = 3;
+
+let secret = null;
+let onRefused = null;
+
+export function useKey(key, refused) {
+    secret = key;
+    onRefused = refused;
+}
+
+/** A template tag that encodes its values as segments of a path. */
+export const path = (parts, ...values) => String.raw(parts, ...values.map(encodeURIComponent));
+
+const failure = (message, { code, outcome }) => Object.assign(new Error(message), { code, outcome });
+
+/** Returns the response if it is a success or its status is in `accept`. Otherwise throws an error with `code` and `outcome`. */
+export async function request(method, url, { headers = {}, body, accept = [], seconds = method === 'GET' ? READ_SECONDS : WRITE_SECONDS } = {}) {
+    const sentSecret = secret;
+    const message = new Request(url, {
+        method,
+        body,
+        headers: { ...headers, 'GrainDb-Timeout': `${seconds}s`, ...secret && { Authorization: `Bearer ${secret}` } },
+        cache: 'no-store',
+        credentials: secret ? 'omit' : 'same-origin', // else /metrics opens the browser's password dialog after a revocation
+        signal: AbortSignal.timeout((seconds + GRACE_SECONDS) * 1000),
+    });
+    const response = await fetch(message).catch(() => {
+        throw failure(`The node at ${location.host} does not answer.`, { outcome: 'unknown' });
+    });
+    if (response.ok || accept.includes(response.status)) return response;
+    if (response.status === 401 && sentSecret === secret) onRefused();
+    const problem = await response.json().catch(() => ({ outcome: 'unknown' }));
+    throw failure(problem.detail ?? `The answer has status ${response.status}.`, problem);
+}
+
+/** Reads JSON. The members named in `verbatim` hold users' documents, and stay JSON text. */
+export async function get(url, verbatim) {
+    const response = await request('GET', url);
+    return verbatim ? parseKeeping(await response.text(), verbatim) : response.json();
+}
+
+/** Sends an object, JSON text, or no body. */
+export async function send(method, url, content) {
+    const body = typeof content === 'string' ? content : JSON.stringify(content);
+    return (await request(method, url, body ? { body, headers: { 'Content-Type': 'application/json' } } : {})).json();
+}

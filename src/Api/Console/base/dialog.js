@@ -1,0 +1,49 @@
+// Asks before an action, runs it, and says how it ended.
+import { h } from './dom.js';
+import { reloadAll } from './live.js';
+import { button, form, problem } from './widgets.js';
+
+const NOTICE_MILLISECONDS = 8000;
+const OUTCOMES = {
+    notApplied: 'Nothing was changed.',
+    applied: 'The change was made nevertheless.',
+    unknown: 'The change may have been made. Check before you repeat it.',
+};
+
+let noticeTimer;
+
+export function announce(message) {
+    const notice = document.querySelector('#notice');
+    notice.textContent = message;
+    clearTimeout(noticeTimer);
+    noticeTimer = setTimeout(() => notice.replaceChildren(), NOTICE_MILLISECONDS);
+}
+
+/** `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. */
+export function ask({ title, explanation, fields, verb, run, done }) {
+    const failure = h('div');
+    const confirm = h('button.primary', verb);
+    const dialog = h('dialog', { 'aria-labelledby': 'question' }, form(submit,
+        h('h2', { id: 'question' }, title), h('p.muted', explanation), fields, failure, h('div.row', button('Back', () => dialog.close()), confirm)));
+
+    async function submit(values) {
+        confirm.disabled = true;
+        failure.replaceChildren();
+        try {
+            await run(values);
+            dialog.close();
+            if (done) announce(done);
+        } catch (error) {
+            const message = `${error.message.replace(/\.?$/, '.')} ${OUTCOMES[error.outcome] ?? ''}`;
+            if (!dialog.open) announce(message);
+            failure.append(problem(message));
+            confirm.disabled = false;
+            confirm.focus();
+        }
+        reloadAll();
+    }
+
+    dialog.onclose = () => dialog.remove();
+    document.body.append(dialog);
+    dialog.showModal();
+}

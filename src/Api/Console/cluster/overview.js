@@ -1,0 +1,68 @@
+// The page that answers "what is wrong, and where?".
+import { request } from '../base/api.js';
+import { h } from '../base/dom.js';
+import { duration, number, UNKNOWN } from '../base/format.js';
+import { watch } from '../base/live.js';
+import { link } from '../base/route.js';
+import { card, fullText, heading, loaded, note, table } from '../base/widgets.js';
+import { sagaTable, watchSagas } from '../sagas/list.js';
+import { HEALTH } from './health.js';
+import { addReading, METRIC } from './metrics.js';
+import { nodesCard } from './nodes.js';
+import { operationsCard } from './operations.js';
+import { watchNodes, watchOperations, watchRanges } from './sources.js';
+import { verdictOf } from './verdict.js';
+
+const MAX_SHOWN_ROWS = 3;
+
+const watchRequests = () => watch('requests', async previous => addReading(previous, await (await request('GET', '/metrics')).text(), Date.now()));
+const latency = p99 => p99 === null ? UNKNOWN : p99 === Infinity ? '> 60 s' : `≤\u00a0${duration(p99)}`;
+const windowOf = requests => requests?.seconds ? `last ${duration(requests.seconds)}` : 'measuring';
+
+export function overviewPage({ list }) {
+    const requests = watchRequests();
+    if (list === 'requests') return [heading('Requests'), requestsCard(requests)];
+    if (list === 'operations') return [heading('Operations'), operationsCard(Infinity)];
+    const sources = { nodes: watchNodes(), ranges: watchRanges(), stuck: watchSagas({ status: 'stuck' }), operations: watchOperations(), requests };
+    const { tone, sentence } = verdictOf(sources);
+    const error = Object.values(sources).find(source => source.error)?.error;
+    const stuck = sources.stuck.value?.items ?? [];
+    return [
+        h(`div.verdict.${tone}`, { 'aria-live': 'polite' }, h('h1', sentence), error && h('p', fullText(error.message))),
+        tiles(sources),
+        h('div.halves', nodesCard(), requestsCard(requests)),
+        stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
+        operationsCard(MAX_SHOWN_ROWS),
+    ];
+}
+
+function tiles({ nodes, ranges, stuck, operations, requests }) {
+    const counted = (found, tone) => [number(found), found > 0 ? tone : 'plain'];
+    const requestList = link('overview', { list: 'requests' });
+    return h('div.tiles',
+        tile('Nodes up', link('ring'), '/v1/nodes', nodes, all => [`${all.filter(node => node.live).length} of ${all.length}`, all.every(node => node.live) ? 'good' : 'bad']),
+        ['healthy', 'under-replicated', 'unavailable', 'unknown'].map(health =>
+            tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all => counted(all.filter(range => range.health === health).length, HEALTH[health]))),
+        tile('Stuck sagas', link('sagas', { group: 'stuck' }), '/v1/sagas?status=stuck', stuck,
+            ({ items, cursor }) => cursor ? [`≥ ${items.length}`, 'warn'] : counted(items.length, 'warn')),
+        tile('Operations under way', link('overview', { list: 'operations' }), '/v1/operations', operations,
+            all => counted(all.filter(operation => operation.state === 'running').length, 'plain')),
+        tile(`Requests here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.requests : null, 'plain')),
+        tile(`p99 here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total }) => [latency(total.p99), 'plain']),
+        tile(`Errors here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.errors : null, 'warn')));
+}
+
+function tile(label, href, metric, source, read) {
+    const [figure, tone] = source.error ? ['unknown', 'bad'] : source.value ? read(source.value) : ['…', 'plain'];
+    return h(`a.tile.${tone}`, { href }, h('span', label), h('strong', figure), h('code', { title: metric }, metric));
+}
+
+const requestsCard = source => card('Requests here', loaded(source, requests => [
+    table(requests.operations, [
+        { title: 'Operation', cell: row => row.name },
+        { title: 'Requests', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.requests) },
+        { title: 'p99', kind: 'number', metric: `${METRIC}_bucket`, cell: row => latency(row.p99) },
+        { title: 'Errors', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.errors) },
+    ], requests.seconds ? 'No requests for data.' : 'The first figures come in a few seconds.'),
+    note(`Only requests to ${location.host}, ${windowOf(requests)}. A missing key or a failed condition is no error.`),
+]));

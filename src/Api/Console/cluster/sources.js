@@ -1,0 +1,14 @@
+// Data that several pages of the cluster show.
+import { get } from '../base/api.js';
+import { watch } from '../base/live.js';
+import { healthOf } from './health.js';
+import { recordHeat } from './heat.js';
+
+export const watchNodes = () => watch('nodes', async () => (await get('/v1/nodes')).nodes);
+export const watchOperations = () => watch('operations', async () => (await get('/v1/operations')).operations);
+
+export const watchRanges = () => watch('ranges', async () => {
+    const { ranges } = await get('/v1/ranges');
+    recordHeat(ranges);
+    return ranges.map(range => ({ ...range, health: healthOf(range) }));
+});

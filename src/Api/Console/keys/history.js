@@ -1,0 +1,29 @@
+// The versions of a key on a time line.
+import { get } from '../base/api.js';
+import { h } from '../base/dom.js';
+import { exactTime, size } from '../base/format.js';
+import { watch } from '../base/live.js';
+import { badge, card, empty, loaded, note, text, to } from '../base/widgets.js';
+import { MAX_SHOWN_BYTES, urlOf } from './store.js';
+
+const PAGE_VERSIONS = 20;
+
+/** `shown` is the value on the screen, if there is one. */
+export function historyCard(parameters, shown) {
+    const { keyspace, key, older, versions } = parameters;
+    // A history comes with its values. So it is read again only when the key has changed, and that of a large value only on request.
+    if (shown?.length > MAX_SHOWN_BYTES && !versions) return card('Versions', h('p', to('keys', { ...parameters, versions: true }, 'Load the versions of this large value')));
+    const url = urlOf('history', keyspace, key, { limit: PAGE_VERSIONS, cursor: older });
+    const source = watch(url, () => get(url, ['json']), { polls: false, revision: shown?.version });
+    return card('Versions', loaded(source, history => [
+        history.versions.length === 0 ? empty('No versions are kept.') : h('ol.timeline', history.versions.map(row =>
+            h('li.plain', { 'aria-current': row.version === shown?.version && 'true' }, to('keys', { ...parameters, at: row.version }, h('time', exactTime(row.time))), preview(row)))),
+        h('p.row', older && to('keys', { ...parameters, older: null }, 'Newest'), history.cursor && to('keys', { ...parameters, older: history.cursor }, 'Older')),
+        note('GrainDb records when a version was written, but not by whom.'),
+    ]));
+}
+
+function preview(row) {
+    if (row.deleted) return h('span', badge('plain', 'deleted'));
+    return row.value64 ? h('span.muted', `${size(Math.floor(row.value64.length * 3 / 4))}, not text`) : h('code', text(row.json ?? row.value));
+}

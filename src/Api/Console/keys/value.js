@@ -1,0 +1,33 @@
+// Shows a value: JSON indented, text as it is, other bytes as hex, and only the beginning of a large one.
+import { decode, hexOf } from '../base/bytes.js';
+import { h } from '../base/dom.js';
+import { size } from '../base/format.js';
+import { indent, isJson } from '../base/json.js';
+import { code, empty, note } from '../base/widgets.js';
+import { MAX_SHOWN_BYTES } from './store.js';
+
+const MAX_HEX_BYTES = 4096;
+const BYTES_PER_LINE = 16;
+
+export const isJsonType = contentType => /[/+]json\s*(;|$)/i.test(contentType);
+
+/** Null for bytes that are no readable text. */
+export function textOf(bytes, isCut) {
+    const text = decode(bytes, isCut);
+    return text === null || /[^\P{Cc}\t\n\r]/u.test(text) ? null : text;
+}
+
+export function valueView({ bytes, length, contentType }) {
+    if (length === 0) return empty('The value is empty.');
+    const text = textOf(bytes.subarray(0, MAX_SHOWN_BYTES), length > MAX_SHOWN_BYTES);
+    const shown = text === null ? MAX_HEX_BYTES : MAX_SHOWN_BYTES;
+    return h('div.stack',
+        text === null ? h('pre.hex', { tabindex: 0 }, hexDump(bytes.subarray(0, shown))) : code(isJsonType(contentType) && isJson(text) ? indent(text) : text),
+        length > shown && note(`The first ${size(shown)} of ${size(length)}.`));
+}
+
+const hexDump = bytes => Array.from({ length: Math.ceil(bytes.length / BYTES_PER_LINE) }, (_, index) => {
+    const offset = index * BYTES_PER_LINE;
+    const line = bytes.subarray(offset, offset + BYTES_PER_LINE);
+    return `${offset.toString(16).padStart(4, '0')}  ${Array.from(line, hexOf).join(' ').padEnd(3 * BYTES_PER_LINE)} ${String.fromCharCode(...line).replace(/[^ -~]/g, '.')}`;
+}).join('\n');

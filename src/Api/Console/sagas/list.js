@@ -1,0 +1,40 @@
+// Lists of sagas.
+import { get } from '../base/api.js';
+import { time, UNKNOWN, words } from '../base/format.js';
+import { watch } from '../base/live.js';
+import { withQuery } from '../base/route.js';
+import { badge, table, text, to } from '../base/widgets.js';
+
+export const ORDER_DEFINITION = 'process_order';
+
+const PAGE_SAGAS = 50;
+/** The API ends a page after some thousand sagas, even if none of them matched. */
+const MAX_REQUESTS = 4;
+/** A list scans every bucket of the index of sagas, so it is read less often than other data. */
+const PAUSE_MILLISECONDS = 25_000;
+
+export const isStuck = saga => saga.status.startsWith('stuck');
+export const toneOf = saga => isStuck(saga) ? 'warn' : saga.status === 'completed' ? 'good' : 'plain';
+export const statusOf = saga => words(saga.status) + (saga.paused ? ', paused' : '');
+
+/** Watches `{ items, cursor }`. With a cursor there may be more. */
+export const watchSagas = query => watch(withQuery('/v1/sagas', query), async () => {
+    const items = [];
+    let { cursor } = query;
+    for (let requests = 0; requests < MAX_REQUESTS && items.length < PAGE_SAGAS; requests++) {
+        const page = await get(withQuery('/v1/sagas', { ...query, cursor, limit: PAGE_SAGAS }));
+        items.push(...page.items);
+        cursor = page.cursor;
+        if (!cursor) break;
+    }
+    return { items: items.sort((left, right) => right.startedAt.localeCompare(left.startedAt)), cursor };
+}, { pause: PAUSE_MILLISECONDS });
+
+export const sagaTable = (sagas, whenEmpty) => table(sagas, [
+    { title: 'Saga', cell: saga => to('sagas', { id: saga.id }, text(saga.id)) },
+    { title: 'Status', cell: saga => badge(toneOf(saga), statusOf(saga)) },
+    { title: 'Definition', cell: saga => text(saga.definition) },
+    { title: 'Step', cell: saga => text(saga.step ?? UNKNOWN) },
+    { title: 'Reason', kind: 'wide', cell: saga => text(saga.reason ?? UNKNOWN) },
+    { title: 'Last change', kind: 'number', cell: saga => time(saga.updatedAt) },
+], whenEmpty);

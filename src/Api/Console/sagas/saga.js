@@ -1,0 +1,56 @@
+// The page of one saga or order.
+import { get, path } from '../base/api.js';
+import { h } from '../base/dom.js';
+import { number, time, UNKNOWN, words } from '../base/format.js';
+import { indent } from '../base/json.js';
+import { watch } from '../base/live.js';
+import { may } from '../base/session.js';
+import { badge, card, code, facts, fullText, loaded, note, table, text } from '../base/widgets.js';
+import { sagaButtons, stepButtons } from './actions.js';
+import { isStuck, ORDER_DEFINITION, statusOf, toneOf } from './list.js';
+import { timelineCard } from './timeline.js';
+
+export function sagaPage(id, from) {
+    const url = path`/v1/sagas/${id}`;
+    return loaded(watch(url, () => get(url, ['input'])), saga => {
+        const isOrder = saga.definition === ORDER_DEFINITION;
+        return [
+            h(`div.verdict.${toneOf(saga)}`,
+                h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`), saga.reason && h('p', fullText(saga.reason)), h('div.row', sagaButtons(saga))),
+            card('Steps', stepTable(saga)),
+            h('div.halves', timelineCard(saga, from), h('div.stack', isOrder && orderCard(saga), detailsCard(saga))),
+        ];
+    });
+}
+
+function stepBadge(saga, step) {
+    if (isStuck(saga) && saga.step === step.name) return badge('warn', 'stuck');
+    return badge({ completed: 'good', rejected: 'bad' }[step.status] ?? 'plain', words(step.status));
+}
+
+const stepTable = saga => table(saga.steps, [
+    { title: 'Step', cell: step => [text(step.name), step.kind === 'pivot' && note('point of no return')] },
+    { title: 'Status', cell: step => stepBadge(saga, step) },
+    { title: 'Service', cell: step => text(step.service) },
+    { title: 'Failed attempts', kind: 'number', cell: step => number(step.failedAttempts) },
+    {
+        title: 'Reason',
+        kind: 'wide',
+        cell: step => [step.waitsFor ? ['needs the signal ', text(step.waitsFor)] : text(step.reason ?? UNKNOWN), step.retryAt && note(`next attempt ${time(step.retryAt)}`)],
+    },
+    may('writer') && !saga.endedAt && { title: 'Action', kind: 'buttons', cell: step => h('span.row', stepButtons(saga, step)) },
+], 'No steps.');
+
+const orderCard = saga => card('Order', loaded(watch(path`/v1/orders/${saga.id}`), order => [
+    facts({ Customer: text(order.customer ?? UNKNOWN), Account: text(order.payment?.account ?? UNKNOWN), Amount: order.amount ?? UNKNOWN }),
+    table(order.lines ?? [], [{ title: 'Article', cell: line => text(line.sku) }, { title: 'Pieces', kind: 'number', cell: line => number(line.quantity) }], 'No articles.'),
+]));
+
+const detailsCard = saga => card('Details and input',
+    facts({
+        Definition: [text(saga.definition), `, version ${saga.version}`],
+        Started: time(saga.startedAt),
+        Ended: saga.endedAt && time(saga.endedAt),
+        Deadline: saga.deadline && [time(saga.deadline), ' ', saga.overdue && badge('warn', 'overdue')],
+    }),
+    code(indent(saga.input)));
