@@ -48,7 +48,7 @@ export DOTNET_ROOT PATH=$scratch/home/.dotnet/tools:$PATH
 start_database graindb
 said=$(GRAINDB_ENDPOINT=$database type_in graindb graindb)
 expect "the tool's README" hello "${said##*$'\n'}"
-for page in / /docs /dashboard /metrics; do curl -fsSL -o /dev/null "$database$page" || fail "the tool does not serve $page"; done
+for page in / /console /console/main.js /docs /dashboard /metrics; do curl -fsSL -o /dev/null "$database$page" || fail "the tool does not serve $page"; done
 stop database
 
 echo "--- GrainDb.Client, after $SECONDS s"

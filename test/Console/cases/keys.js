@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
+import { MAX_VALUE_BYTES } from '../support/cluster.js';
+import { JSON_TYPE } from '../support/sample.js';
+import { cluster, scenario } from '../support/scenario.js';
+
+export const ODD_TEXT = '<em>"a" & b<em> שלום مرحبا';
+
+const stored = async (keyspace, key) => (await cluster.read(keyspace, key)).text();
+const children = tab => tab.card('Browse').getByRole('listitem').allTextContents();
+
+export function keyCases() {
+    scenario('the tree jumps over a large folder, and its pages miss no key', { role: 'reader' }, async tab => {
+        await tab.visit('keys', { keyspace: 'shop' });
+        assert.deepEqual(await children(tab), ['banner', 'customers/', 'invoices/', 'prices/', 'stock/']);
+        for (const [keyspace, prefix, expected] of [['shop', 'invoices/', 500], ['scratch', 'job-', 150]]) {
+            await tab.visit('keys', { keyspace, prefix });
+            const found = await children(tab);
+            while (await tab.link('Next page').count()) {
+                await tab.visit('keys', (await tab.link('Next page').getAttribute('href')).split('?')[1]);
+                found.push(...await children(tab));
+            }
+            assert.deepEqual([found.length, new Set(found).size], [expected, expected]);
+        }
+    });
+
+    scenario('a search leads to a value, its versions and its past', { role: 'reader' }, async tab => {
+        await tab.visit('keys', { keyspace: 'shop' });
+        await tab.page.getByLabel('Key or prefix').fill('prices/a');
+        await tab.button('Search by prefix').click();
+        await tab.link('apple').click();
+        await tab.sees('"price": "990.00"', 'Value');
+        await tab.card('Versions').getByRole('link').nth(2).click();
+        await tab.sees('"price": "9.50"', 'Value');
+        await tab.page.getByLabel('As of').fill(await tab.card('Versions').getByRole('link').nth(1).textContent());
+        await tab.button('Open key').click();
+        await tab.sees('"price": "9.90"', 'Value');
+    });
+
+    scenario('create, edit and delete; an edit does not overwrite what it has not seen', { role: 'writer', refused: /status of (404|412)/ }, async tab => {
+        await tab.visit('keys', { key: 'note' });
+        await tab.act('Create', { Value: 'first' });
+        await tab.button('Edit').click();
+        await cluster.put('default', 'note', 'theirs\r\n', 'text/plain', '&ttl=1h');
+        await tab.sees('theirs');
+        await tab.submit({ Value: 'mine' });
+        await tab.sees(/Somebody has changed the key.*Nothing was changed/);
+        await tab.button('Back').click();
+        await tab.act('Edit', { Value: 'both\nlines' });
+        assert.equal(await stored('default', 'note'), 'both\r\nlines');
+        assert.ok((await cluster.read('default', 'note')).headers.has('GrainDb-Expires-At'));
+        await tab.sees('both', 'Value');
+        await tab.act('Delete');
+        await tab.sees('deleted', 'Versions');
+    });
+
+    scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {
+        const values = ['{"id": 9007199254740993}', '{"id": 9007199254740995}'];
+        for (const value of values) await cluster.put('carts', 'bob', value, JSON_TYPE);
+        await tab.visit('keys', { keyspace: 'carts', key: 'bob' });
+        await tab.page.getByRole('article').filter({ hasText: '9007199254740995' }).getByText('Keep this one').click();
+        await tab.submit();
+        await tab.button('Edit').waitFor();
+        assert.equal(await stored('carts', 'bob'), values[1]);
+
+        await cluster.call('PUT', '/v1/keyspaces/hits', { family: 'eventual', conflict: 'crdt:counter', partitions: 1 });
+        await cluster.call('POST', '/v1/crdt/hits/home', { increment: 4242 });
+        await tab.visit('keys', { keyspace: 'hits', key: 'home' });
+        await tab.sees('4242', 'Value');
+    });
+
+    scenario('markup, right-to-left text, long text and bytes stay what they are', { role: 'writer', name: ODD_TEXT + 'n'.repeat(70) }, async tab => {
+        const long = ODD_TEXT + 'w'.repeat(10_000);
+        for (const [index, [key, name]] of [[ODD_TEXT], ['k'.repeat(4000)], ['..'], ['a+b %41?#&'], ['\u202eab', '\\xe2\\x80\\xaeab'], [[0, 255], '\\x00\\xff']].entries()) {
+            const prefix = `odd${index}/`;
+            await cluster.put('default', Buffer.concat([Buffer.from(prefix), Buffer.from(key)]), long, 'text/html');
+            await tab.visit('keys', { prefix });
+            await tab.card('Browse').getByRole('listitem').click();
+            await tab.sees(ODD_TEXT, 'Versions');
+            assert.deepEqual(await tab.card('Value').locator('h2, pre').allTextContents(), [prefix + (name ?? key), long]);
+            assert.equal(await tab.page.locator('em').count(), 0);
+            await tab.assertFits();
+        }
+        await cluster.put('default', 'bytes', Buffer.from([0, 255, 65]), 'application/octet-stream');
+        await tab.visit('keys', { key: 'bytes' });
+        await tab.sees('00 ff 41', 'Value');
+        await tab.act('Edit', { 'Value as hex': 'fe 01' });
+        await tab.sees('fe 01', 'Value');
+    });
+
+    scenario('a value of 16 MiB is cut, cannot be edited, and downloads whole', { role: 'writer' }, async tab => {
+        await cluster.put('scratch', 'large', '€'.repeat(MAX_VALUE_BYTES / 3) + '.');
+        await tab.visit('keys', { keyspace: 'scratch', key: 'large' });
+        await tab.sees('The first 64 KiB of 16 MiB');
+        assert.equal(await tab.button('Edit').count(), 0);
+        const [file] = await Promise.all([tab.page.waitForEvent('download'), tab.button('Download').click()]);
+        assert.equal(statSync(await file.path()).size, MAX_VALUE_BYTES);
+        await tab.link('Load the versions of this large value').click();
+        await tab.sees('€€€', 'Versions');
+    });
+}

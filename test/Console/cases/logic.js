@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bytesOf, nameOf } from '../../../src/Api/Console/base/bytes.js';
+import { indent, parseKeeping } from '../../../src/Api/Console/base/json.js';
+import { healthOf } from '../../../src/Api/Console/cluster/health.js';
+import { addReading, METRIC } from '../../../src/Api/Console/cluster/metrics.js';
+import { verdictOf } from '../../../src/Api/Console/cluster/verdict.js';
+
+export function logicCases() {
+    test('the name of a key gives its bytes back', () => {
+        const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', 'א', '😀', [0xff], [0xc3]].map(part => [...Buffer.from(part)]);
+        const longer = keys => keys.flatMap(key => parts.map(part => [...key, ...part]));
+        for (const key of longer(longer(parts))) assert.deepEqual([...bytesOf(nameOf(Uint8Array.from(key)))], key);
+        assert.equal(nameOf(Buffer.from('C:\\a b/é')), 'C:\\a b/é');
+    });
+
+    test('JSON keeps its digits, order and duplicates', () => {
+        const sample = { a: [], b: [{}, '"}\\', [1, null]] };
+        assert.equal(indent(JSON.stringify(sample)), JSON.stringify(sample, null, 2));
+        const json = '{"2":9007199254740993,"1":1.10,"1":{"json":"},"}}';
+        assert.equal(indent(json).replace(/\s/g, ''), json);
+        assert.deepEqual(parseKeeping(`[{"json":${json},"value":"json"},{"json":null}]`, ['json']), [{ json, value: 'json' }, { json: 'null' }]);
+    });
+
+    test('only voters count for a majority', () => {
+        const replicas = ['member', 'idle', 'unreachable', 'recovering'].map((state, node) => ({ state, node }));
+        const voters = replicas.slice(0, 3);
+        assert.equal(healthOf({ replicas, configuration: { voters } }), 'under-replicated');
+        assert.equal(healthOf({ replicas, configuration: { voters, joint: true, outgoing: replicas.slice(1) } }), 'unavailable');
+        assert.equal(healthOf({ replicas: [replicas[2]] }), 'unknown');
+    });
+
+    test('the verdict is good only if every source has answered', () => {
+        const good = { nodes: { value: [{ live: true }] }, ranges: { value: [{ health: 'healthy' }] }, stuck: { value: { items: [] } }, requests: { value: { total: {} } } };
+        assert.equal(verdictOf(good).tone, 'good');
+        for (const name of Object.keys(good)) assert.deepEqual([{}, { error: {} }].map(source => verdictOf({ ...good, [name]: source }).tone), ['plain', 'bad']);
+    });
+
+    test('p99 and errors cover only their window, and begin anew after a restart', () => {
+        const reading = codes => Object.entries(codes)
+            .flatMap(([code, counts]) => ['0.1', '1', '+Inf'].map((le, index) => `${METRIC}_bucket{code="${code}",operation="get",le="${le}"} ${counts[index]}`)).join('\n');
+        const first = addReading(undefined, reading({ ok: [9000, 9000, 9000] }), 0);
+        const later = reading({ ok: [9090, 9090, 9090], key_not_found: [8, 8, 8], unavailable: [0, 2, 2] });
+        const second = addReading(first, later, 30_000);
+        assert.deepEqual([second.seconds, second.total], [30, { requests: 100, errors: 2, p99: 1 }]);
+        assert.deepEqual(addReading(second, later, 70_000).total, { requests: 0, errors: 0, p99: null });
+        assert.equal(addReading(second, reading({ ok: [1, 1, 1] }), 35_000).seconds, 0);
+    });
+}
