@@ -29,7 +29,7 @@ public sealed class MovingRangesTests
         await run.FinishWithoutFailedRequestAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_that_are_killed_while_ranges_move_lose_nothing_and_the_moves_end()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
@@ -40,7 +40,7 @@ public sealed class MovingRangesTests
         Assert.NotNull(await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken));
 
         // The first by name spreads the ranges, the newcomer gets them, and every old node leads some that move.
-        foreach (var victim in new[] { run.Cluster.Nodes[0], newcomer, run.Cluster.Nodes[1] }.Take(Effort.Of(2, 3)))
+        foreach (var victim in new[] { run.Cluster.Nodes[0], newcomer, run.Cluster.Nodes[1] })
         {
             Promised.That(await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken) is { State: "running" }, "the kill comes after the moves");
             await victim.KillAsync(cancellationToken);

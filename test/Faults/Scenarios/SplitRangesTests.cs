@@ -41,12 +41,12 @@ public sealed class SplitRangesTests
         await run.FinishAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_that_are_killed_while_ranges_are_split_lose_nothing_and_the_splits_end()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(2, 6)))
+        foreach (var round in run.Rounds(6))
         {
             // The kill comes at another step of the split each time.
             var victim = run.Cluster.Nodes[(round - 1) % FaultRun.Nodes];
