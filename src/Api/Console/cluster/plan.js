@@ -72,7 +72,7 @@ function commit() {
     const effects = [...Object.entries(change.weights).map(([name, weight]) => `${name} gets weight ${weight}`), ...change.remove.map(name => `${name} leaves for good`)];
     ask({
         title: 'Commit this plan?',
-        explanation: `${listed(effects)}. ${cost()}`,
+        explanation: [effects.length > 0 && `${listed(effects)}. `, cost()],
         verb: 'Commit',
         async run() {
             await send('POST', path`/v1/ring/plan/${id}/commit`);
