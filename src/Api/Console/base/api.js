@@ -8,6 +8,10 @@ const GRACE_SECONDS = 3;
 
 let secret = null;
 let onRefused = null;
+let serverAhead = 0;
+
+/** The server's time, up to two seconds early. The browser's clock can be wrong by any amount. */
+export const serverNow = () => Date.now() + serverAhead;
 
 export function useKey(key, refused) {
     secret = key;
@@ -33,6 +37,7 @@ export async function request(method, url, { headers = {}, body, accept = [], se
     const response = await fetch(message).catch(() => {
         throw failure(`The node at ${location.host} does not answer.`, { outcome: 'unknown' });
     });
+    if (response.headers.has('Date')) serverAhead = Date.parse(response.headers.get('Date')) - Date.now();
     if (response.ok || accept.includes(response.status)) return response;
     if (response.status === 401 && sentSecret === secret) onRefused();
     const problem = await response.json().catch(() => ({ outcome: 'unknown' }));

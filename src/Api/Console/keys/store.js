@@ -1,5 +1,5 @@
 // Reads and writes single keys. A keyspace is its name here, and a key its name as in bytes.js.
-import { get, path, request } from '../base/api.js';
+import { get, path, request, serverNow } from '../base/api.js';
 import { bytesIn, bytesOf, toBase64, utf8 } from '../base/bytes.js';
 import { parseKeeping } from '../base/json.js';
 import { watch } from '../base/live.js';
@@ -73,7 +73,7 @@ export function watchDataType(keyspace, key) {
 
 /** A PUT without a ttl would remove the expiry, so this sends the time that is left. */
 export function put(keyspace, key, { bytes, contentType, expiresAt }, condition) {
-    const ttl = expiresAt && `${Math.max(Math.ceil((Date.parse(expiresAt) - Date.now()) / 1000), 1)}s`;
+    const ttl = expiresAt && `${Math.max(Math.ceil((Date.parse(expiresAt) - serverNow()) / 1000), 1)}s`;
     return request('PUT', urlOf('kv', keyspace, key, { ttl }), { body: bytes, headers: { ...condition, 'Content-Type': contentType } });
 }
 
