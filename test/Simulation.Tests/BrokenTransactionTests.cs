@@ -36,6 +36,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None))]
     public void An_error_is_noticed(string error, string script)
     {
+        Assert.SkipWhen(!Effort.IsLong && error == nameof(TransactionFaults.ForgetIntentInClosed), "needs many seeds, so only in the longer form");
         using var made = DeliberateErrors.Make(DeliberateErrors.NamesIn(typeof(TransactionFaults)).Contains(error) ? typeof(TransactionFaults) : typeof(CoordinatorFaults), error);
         var summary = Seeds.Run(1, MaxSeeds, new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) }, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");

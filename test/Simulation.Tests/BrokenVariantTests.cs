@@ -32,6 +32,7 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers))]
     public void An_error_is_noticed(string error, string script)
     {
+        Assert.SkipWhen(!Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise), "needs many seeds, so only in the longer form");
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
         var summary = Seeds.Run(1, MaxSeeds, new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script) }, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");

@@ -10,15 +10,19 @@ public sealed class FailureTranslationTests : IAsyncLifetime
 {
     private ApiServer _server = null!;
 
-    public static TheoryData<ErrorCode> Codes => [.. Enum.GetValues<ErrorCode>()];
-
     public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(new ApiOptions { MaxConcurrentOperations = 2 });
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    [Theory]
-    [MemberData(nameof(Codes))]
-    public async Task Every_code_of_the_store_becomes_its_document(ErrorCode code)
+    [Fact]
+    public Task Every_code_becomes_its_document() => Assert.AllAsync(Enum.GetValues<ErrorCode>(), async code =>
+    {
+        await AssertFromStoreAsync(code);
+        await AssertFromTransactionsAsync(code);
+        await AssertFromAdministrationAsync(code);
+    });
+
+    private async Task AssertFromStoreAsync(ErrorCode code)
     {
         var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.") { CurrentVersion = new Timestamp(1), GcThreshold = new Timestamp(2) };
         foreach (var (method, path) in new[] { (HttpMethod.Put, "/v1/kv/default/a"), (HttpMethod.Get, "/v1/kv/default/a"), (HttpMethod.Get, "/v1/kv/default"),
@@ -35,9 +39,7 @@ public sealed class FailureTranslationTests : IAsyncLifetime
         }
     }
 
-    [Theory]
-    [MemberData(nameof(Codes))]
-    public async Task Every_code_of_transactions_becomes_its_document(ErrorCode code)
+    private async Task AssertFromTransactionsAsync(ErrorCode code)
     {
         var id = new TransactionId(new Timestamp(1), 2);
         var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.") { Keys = [new ConflictKey("default", "a"u8.ToArray())], Transaction = id };
@@ -67,9 +69,7 @@ public sealed class FailureTranslationTests : IAsyncLifetime
         Assert.Equal("unknown", problem.GetProperty("outcome").GetString());
     }
 
-    [Theory]
-    [MemberData(nameof(Codes))]
-    public async Task Every_code_of_the_administration_becomes_its_document(ErrorCode code)
+    private async Task AssertFromAdministrationAsync(ErrorCode code)
     {
         _server.Catalog.NextException = new GrainDbException(new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7."));
         await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces"), code);

@@ -33,7 +33,7 @@ public sealed class MvccModelTests
 
     [Fact]
     public void Equals_the_model_with_many_blocks() =>
-        ReplicaOperations.Steps(ManyKeys.Length, 1000, 6000).Sample(steps => { ReplicaOperations.Run(steps, ManyKeys); }, iter: 12);
+        ReplicaOperations.Steps(ManyKeys.Length, 1000, 6000).Sample(steps => { ReplicaOperations.Run(steps, ManyKeys); }, iter: Effort.Of(3, 12));
 
     private static byte[][] Text(params string[] keys) => [.. keys.Select(Encoding.UTF8.GetBytes)];
 
