@@ -10,7 +10,7 @@ public sealed class CutNetworkTests
     /// <summary>Share of their throughput that the others keep while a node that was away catches up.</summary>
     private const double KeptThroughput = 0.7;
 
-    private static readonly TimeSpan CutFor = TimeSpan.FromSeconds(Effort.Of(1, 3));
+    private static readonly TimeSpan CutFor = TimeSpan.FromSeconds(3);
 
     /// <summary>Over which throughput is measured.</summary>
     private static readonly TimeSpan Window = Promised.IsMeasured ? TimeSpan.FromSeconds(3) : TimeSpan.Zero;
@@ -20,7 +20,7 @@ public sealed class CutNetworkTests
     /// <summary>Clients that go on asking the node that was cut off.</summary>
     private static readonly WorkloadOptions Faithful = new() { Clients = 8, FirstClient = Busy.Clients };
 
-    [Fact]
+    [LongFact]
     public Task A_leader_that_is_cut_off_accepts_nothing_and_catches_up_when_it_returns() => IsolateAsync(isLeader: true);
 
     [LongFact]

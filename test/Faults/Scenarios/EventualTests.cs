@@ -26,7 +26,7 @@ public sealed class EventualTests
 
     private static readonly TimeSpan Load = TimeSpan.FromSeconds(2);
 
-    [Fact]
+    [LongFact]
     public async Task No_request_fails_with_one_node_killed_one_goes_on_with_two_and_increments_count_once()
     {
         var cancellationToken = TestContext.Current.CancellationToken;

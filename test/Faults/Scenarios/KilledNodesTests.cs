@@ -9,12 +9,12 @@ public sealed class KilledNodesTests
 {
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_killed_one_after_the_other_come_back_and_nothing_is_lost()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 64 }, new LoopbackNetwork(), null, cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(1, 2)))
+        foreach (var round in run.Rounds(2))
         {
             // In turn the node that leads most, and the one after it.
             var leader = await run.Cluster.LeaderAsync(cancellationToken);

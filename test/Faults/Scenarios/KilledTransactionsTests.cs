@@ -9,16 +9,16 @@ public sealed class KilledTransactionsTests
 {
     private const int Clients = 32;
 
-    private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(Effort.Of(4, 10));
+    private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(1);
 
-    [Fact]
+    [LongFact]
     public async Task No_money_is_made_no_anomaly_is_seen_and_the_feed_has_every_change_once()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 2 }, new LoopbackNetwork(), null, cancellationToken);
         await using var transactions = await TransactionRun.StartAsync(run, Clients, ClientPatience.Default, cancellationToken);
-        foreach (var round in run.Rounds(Effort.Of(1, 2)))
+        foreach (var round in run.Rounds(2))
         {
             var began = run.History.Now;
             await run.LoadAsync(Downtime);

@@ -7,7 +7,7 @@ namespace GrainDb.Faults.Scenarios;
 /// <summary>Nodes join and leave under load: ranges move to them and away from them.</summary>
 public sealed class MovingRangesTests
 {
-    [Fact]
+    [LongFact]
     public async Task A_node_joins_and_another_one_leaves_for_good_and_no_request_fails()
     {
         var cancellationToken = TestContext.Current.CancellationToken;

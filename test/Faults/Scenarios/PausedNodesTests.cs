@@ -15,7 +15,7 @@ public sealed class PausedNodesTests
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
 
-    [Fact]
+    [LongFact]
     public async Task A_paused_leader_is_replaced_and_serves_nothing_stale_when_it_goes_on()
     {
         var cancellationToken = TestContext.Current.CancellationToken;

@@ -9,9 +9,9 @@ namespace GrainDb.Faults.Scenarios;
 /// <summary>Ranges are split under load, one after the other, also those that come out of a split.</summary>
 public sealed class SplitRangesTests
 {
-    private static readonly int Splits = Promised.IsMeasured ? 50 : Effort.Of(6, 20);
+    private static readonly int Splits = Promised.IsMeasured ? 50 : 20;
 
-    [Fact]
+    [LongFact]
     public async Task Ranges_are_split_under_load_and_no_request_fails()
     {
         var cancellationToken = TestContext.Current.CancellationToken;

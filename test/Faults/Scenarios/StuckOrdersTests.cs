@@ -48,7 +48,7 @@ public sealed class StuckOrdersTests : IAsyncLifetime
             await _cluster.DisposeAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task It_is_listed_with_its_reason_also_after_a_kill_and_ends_when_an_operator_retries_it()
     {
         await _cluster.Nodes[0].KillAsync(Cancellation);
