@@ -54,6 +54,17 @@ export function keyCases() {
         await tab.sees('deleted', 'Versions');
     });
 
+    scenario('an edit keeps the expiry although the clock of the browser is wrong', { role: 'writer' }, async tab => {
+        const HOUR = 3_600_000;
+        await cluster.put('default', 'lease', 'old', 'text/plain', '&ttl=2h');
+        await tab.visit('keys', { key: 'lease' });
+        await tab.page.clock.setFixedTime(Date.now() + 24 * HOUR);
+        await tab.page.reload();
+        await tab.act('Edit', { Value: 'new' });
+        assert.equal(await stored('default', 'lease'), 'new');
+        assert.ok(Date.parse((await cluster.read('default', 'lease')).headers.get('GrainDb-Expires-At')) > Date.now() + HOUR);
+    });
+
     scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {
         const values = ['{"id": 9007199254740993}', '{"id": 9007199254740995}'];
         for (const value of values) await cluster.put('carts', 'bob', value, JSON_TYPE);
