@@ -55,7 +55,7 @@ public sealed class FailureTests(ClusterFixture fixture)
     public async Task The_death_of_the_node_in_use_loses_no_write_counts_none_twice_and_leaves_no_gap_in_a_watch()
     {
         const int Writers = 8;
-        var roundsBefore = Effort.Of(24, 100);
+        var roundsBefore = 100;
         await using var cluster = await GrainDbCluster.StartAsync();
         using var client = new GrainDbClient(ClusterFixture.OptionsFor(cluster));
         var texts = client.Keyspace("default");
@@ -63,7 +63,7 @@ public sealed class FailureTests(ClusterFixture fixture)
         var written = new ConcurrentDictionary<string, string>();
         var counted = new StrongBox<long>();
         var (isWarm, isKilled) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new StrongBox<bool>());
-        var left = Effort.Of(40, 200); // rounds after the death
+        var left = 200; // rounds after the death
 
         var seen = new List<(string Key, string Version)>();
         var watch = Task.Run(

@@ -35,7 +35,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task With_one_node_down_quorums_go_on_and_all_keys_converge_by_themselves_after_its_return()
     {
-        var keys = Effort.Of(1_000, 10_000);
+        var keys = 10_000;
         var client = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);
         _cluster.Crash(2);
         await ForAllAsync(keys, async i =>

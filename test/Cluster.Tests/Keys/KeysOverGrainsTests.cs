@@ -34,7 +34,7 @@ public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeN
     [InlineData(ReadLevel.Bounded)]
     public async Task A_session_sees_its_own_writes_and_a_bound_of_nothing_the_newest_through_every_node(ReadLevel level)
     {
-        for (var round = 0; round < Effort.Of(9, 30); round++)
+        for (var round = 0; round < 30; round++)
         {
             var written = await _cluster.PutAsync(round % 3, "default", "key", $"value-{round}");
             for (var reader = 0; reader < 3; reader++)
@@ -73,7 +73,7 @@ public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeN
     {
         var current = (await _cluster.PutAsync(0, "default", "hot", "0")).Version;
 
-        for (var round = 0; round < Effort.Of(10, 50); round++)
+        for (var round = 0; round < 50; round++)
         {
             var expected = new WriteCondition(ConditionKind.VersionEquals, current);
             var attempts = await Task.WhenAll(Enumerable.Range(0, 16).Select(client => _cluster.PutAsync(client % 3, "default", "hot", $"{client}", expected)));

@@ -110,7 +110,7 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     public async Task Sixty_four_who_meet_at_one_article_and_one_account_all_get_on()
     {
         const int Clients = 64;
-        var each = Effort.Of(4, 8);
+        var each = 8;
         var (apple, account) = (cluster.NewName("apple"), cluster.NewName("account"));
         await cluster.SetStockAsync(apple, (Clients * each) - 100);
         await cluster.SetBalanceAsync(account, $"{(Clients * each) - 200}");

@@ -43,7 +43,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
             from second in happenings
             from third in happenings
             from fourth in happenings
-            select new[] { first, second, third, fourth }.Take(Effort.Of(3, 4)).ToArray();
+            select new[] { first, second, third, fourth };
 
         var expected = (long)Stock;
         foreach (var sequence in sequences.DistinctBy(calls => string.Join(' ', calls)))
@@ -124,7 +124,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                 var taken = before - await cluster.StockAsync(sku);
                 Assert.True((mayStand && taken == Taken) || (mayBeGone && taken == 0), $"{string.Join(' ', happenings)}: done {done}, taken {taken}");
             },
-            iter: Effort.Of(30, 100),
+            iter: 100,
             threads: 1);
     }
 
@@ -158,7 +158,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
 
                 Assert.Equal((stock, money), (await cluster.StockAsync(sku), Hundredths(await cluster.BalanceAsync(account))));
             },
-            iter: Effort.Of(6, 25),
+            iter: 25,
             threads: 1);
     }
 

@@ -9,7 +9,7 @@ public sealed class ServicesUnderCrashTests : IAsyncLifetime
     private const int Clients = 8;
     private const int Victim = 2;
 
-    private static readonly int OrdersPerPhase = Effort.Of(40, 100);
+    private const int OrdersPerPhase = 100;
 
     private readonly OrderCluster _cluster = new() { BuriesFast = true };
     private int _ended;

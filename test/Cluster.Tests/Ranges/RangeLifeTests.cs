@@ -121,7 +121,7 @@ public sealed class RangeLifeTests
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
         var keyspace = new KeyspaceDescriptor { Name = "again", Partitioning = KeyspacePartitioning.Hash, Partitions = 6 };
         var before = Replicas(directory);
-        for (var round = 0; round < Effort.Of(2, 5); round++)
+        for (var round = 0; round < 5; round++)
         {
             await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
             for (var i = 0; i < 12; i++)

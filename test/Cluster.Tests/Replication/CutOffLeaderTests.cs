@@ -150,7 +150,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         Timestamp version;
         using (var held = await range.HoldLeaderAsync())
             version = (await CommitAsync(range, held.Leader, "0")).Version;
-        for (var round = 0; round < Effort.Of(2, 5); round++)
+        for (var round = 0; round < 5; round++)
         {
             foreach (var node in range.Order)
             {

@@ -160,7 +160,7 @@ public sealed class FileMembershipTableTests : IDisposable
     public async Task Of_racing_changes_on_one_version_exactly_one_wins()
     {
         const int Racers = 8;
-        var rounds = Effort.Of(8, 25);
+        var rounds = 25;
         var tables = await Task.WhenAll(Enumerable.Range(0, Racers).Select(_ => _fixture.StartTableAsync()));
         var entry = _fixture.NewRunningEntry();
         var start = (await tables[0].ReadAll()).Version.Next();
@@ -182,7 +182,7 @@ public sealed class FileMembershipTableTests : IDisposable
     public async Task No_change_is_lost_when_all_repeat_until_they_win()
     {
         const int Writers = 6;
-        var changes = Effort.Of(5, 20);
+        var changes = 20;
         var tables = await Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => _fixture.StartTableAsync()));
         var entries = tables.Select(_ => _fixture.NewRunningEntry()).ToList();
         await Task.WhenAll(tables.Zip(entries, (table, entry) => Task.Run(async () =>
