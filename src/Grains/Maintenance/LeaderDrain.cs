@@ -88,6 +88,9 @@ internal sealed class LeaderDrain(
         var successors = SuccessorsOf(leader);
         if (successors.Count == 0)
             return null;
+
+        // It may still campaign. The handover waits for the end of that, which takes seconds without a quorum.
+        await using var abort = cancellationToken.Register(leader.AbortStart);
         await handover.EndAsync(leader, successors[0], cancellationToken);
         foreach (var successor in successors)
         {
