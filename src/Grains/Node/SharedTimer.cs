@@ -9,7 +9,6 @@ internal sealed class SharedTimer : IDisposable
     private readonly TimeProvider _time;
     private readonly PeriodicTimer _timer;
     private TimeSpan _period;
-    private bool _isAligned;
 
     public SharedTimer(TimeSpan period, TimeProvider time)
     {
@@ -27,7 +26,6 @@ internal sealed class SharedTimer : IDisposable
                 return;
             _period = value;
             _timer.Period = UntilNext();
-            _isAligned = false;
         }
     }
 
@@ -36,8 +34,7 @@ internal sealed class SharedTimer : IDisposable
     {
         if (!await _timer.WaitForNextTickAsync(cancellationToken))
             return false;
-        if (!_isAligned)
-            (_timer.Period, _isAligned) = (_period, true);
+        _timer.Period = UntilNext(); // each time: else one late tick would shift all that follow
         return true;
     }
 

@@ -54,6 +54,7 @@ internal sealed class DatabaseMembership(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        using var timer = new SharedTimer(RoundWhenJoined, time);
         while (!stopping.IsCancellationRequested)
         {
             string? notReady;
@@ -76,10 +77,14 @@ internal sealed class DatabaseMembership(
                 DatabaseMembershipLog.Changed(logger, notReady ?? "ready");
             _notReady = notReady;
             var isRemoved = meta.Current?.FindNode(node.Name) is { State: NodeState.Removed };
-            if (notReady is null || isRemoved)
-                _firstReady.TrySetResult();
-            await Task.Delay(notReady is null || isRemoved ? RoundWhenJoined : RoundWhileJoining, time, stopping)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (notReady is not null && !isRemoved)
+            {
+                await Task.Delay(RoundWhileJoining, time, stopping);
+                continue;
+            }
+
+            _firstReady.TrySetResult();
+            await timer.WaitForNextTickAsync(stopping);
         }
     }
 
