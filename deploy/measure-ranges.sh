@@ -13,6 +13,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 ranges=${RANGES:-2000}
 base=${BASE_PORT:-28400}
 active=20
+compile_seconds=90 # for about a minute after its start the runtime compiles hot methods again
 idle_seconds=30
 url=http://127.0.0.1:$((base + 1))/v1
 
@@ -45,9 +46,10 @@ echo "filled $ranges ranges of 1 MB; the process took $(megabytes VmHWM) MiB at 
 
 restart
 awk -v from="$began" -v to="$EPOCHREALTIME" 'BEGIN { printf "ready after %.1f s\n", to - from }'
+curl -sSf -o /dev/null -w 'first request of the process, which compiles the way of a read: %{time_total} s\n' "$url/kv/many/0002-0"
 curl -sSf --fail-early -o /dev/null -w '%{time_total}\n' "$url/kv/many/[0001-$ranges:$((ranges / active))]-0" | sort -n |
     awk '{ took[NR] = $1 * 1000 } END { printf "first read of %d cold ranges: median %.0f ms, longest %.0f ms\n", NR, took[int((NR + 1) / 2)], took[NR] }'
-sleep $idle_seconds # the runtime compiles for a while after the start
+sleep $compile_seconds
 before=$(ticks)
 sleep $idle_seconds
 echo "idle: $(megabytes VmRSS) MiB, $((($(ticks) - before) * 1000 / $(getconf CLK_TCK) / idle_seconds)) ms of processor time per second"
