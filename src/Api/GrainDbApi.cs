@@ -167,6 +167,7 @@ public static class GrainDbApi
             routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
         if (services.GetService<IApiKeyStore>() is { } keys)
             routes.MapAccess(new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()), new AuditApi(services.GetRequiredService<IAuditLog>()));
+        routes.MapJoinTokens(new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>()));
         if (services.GetService<IBackups>() is { } backups)
             routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();

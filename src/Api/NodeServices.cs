@@ -28,5 +28,7 @@ internal static class NodeServices
     {
         foreach (var service in FromNode)
             services.AddSingleton(service, node.GetRequiredService(service));
+        if (node.GetService<IJoinTokens>() is { } tokens) // only a cluster with its own membership has them
+            services.AddSingleton(tokens);
     }
 }

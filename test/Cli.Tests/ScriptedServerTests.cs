@@ -49,6 +49,21 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_join_token_is_all_that_goes_to_standard_output()
+    {
+        const string Token = """ "id":"5d41c07be293","name":"rack2","createdAt":"2030-01-01T00:00:00Z","expiresAt":"2030-01-02T00:00:00Z" """;
+        Answer("/v1/admin/tokens", $$"""{{{Token}},"token":"gdbjoin_secret"}""", $$"""{"tokens":[{{{Token}}}]}""");
+        Answer("/v1/admin/tokens/5d41c07be293", "");
+
+        var created = await User.SucceedsAsync("tokens", "create", "rack2");
+
+        Assert.Equal("gdbjoin_secret\n", created.Text);
+        Assert.Contains("5d41c07be293, valid until 2030-01-02T00:00:00Z", created.Errors, StringComparison.Ordinal);
+        Assert.Matches(@"5d41c07be293 +rack2 +2030-01-01\S+ +2030-01-02", (await User.SucceedsAsync("tokens", "list")).Text);
+        Assert.Equal(["Revoked token 5d41c07be293."], (await User.SucceedsAsync("tokens", "revoke", "5d41c07be293")).Lines);
+    }
+
+    [Fact]
     public async Task A_write_that_may_have_happened_has_its_own_exit_code()
     {
         Answer("/v1/kv/default/a", """{"code":"outcome_unknown","outcome":"unknown"}""");

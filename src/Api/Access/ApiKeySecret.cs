@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.RegularExpressions;
 using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Api.Access;
@@ -9,7 +8,7 @@ namespace GrainDb.Api.Access;
 /// The text that the holder of an API key sends: <c>gdb_</c>, the key's id, <c>_</c>, and 256 random bits in hex. Nobody can guess those, so a fast hash
 /// without a salt protects the stored form.
 /// </summary>
-internal static partial class ApiKeySecret
+internal static class ApiKeySecret
 {
     private const string Prefix = "gdb_";
     private const int IdLength = 16;
@@ -37,10 +36,4 @@ internal static partial class ApiKeySecret
         SHA256.HashData(bytes[..written], hash);
         return CryptographicOperations.FixedTimeEquals(hash, key.Hash);
     }
-
-    /// <summary>Hides secrets that a client sent in a wrong place, such as a path or a malformed header.</summary>
-    public static string Redact(string text) => Secrets.Replace(text, "***");
-
-    [GeneratedRegex("gdb_[0-9a-f]{16}_[0-9a-f]+|[Bb]asic [A-Za-z0-9+/=]{32,}", RegexOptions.None, Timeout.Infinite)]
-    private static partial Regex Secrets { get; }
 }

@@ -24,7 +24,7 @@ internal sealed class AuditMiddleware(RequestDelegate next, IAuditLog log)
 
     private async Task RecordAsync(HttpContext context, string action)
     {
-        var target = ApiKeySecret.Redact(context.Request.Path.ToUriComponent());
+        var target = Secrets.Redact(context.Request.Path.ToUriComponent());
         var entry = await log.BeginAsync(action, target[..Math.Min(target.Length, MaxTargetLength)], Caller.Of(context)!.Key, context.Connection.RemoteIpAddress?.ToString());
         try
         {

@@ -8,15 +8,13 @@ namespace GrainDb.Api.Admin;
 /// <summary>Converts the body of <c>POST /v1/admin/keys</c> to a new key.</summary>
 internal static class ApiKeyBinder
 {
-    private const int MaxNameLength = 100;
     private const int MaxScopes = 64;
     private const int MaxPrefixBytes = 256;
     private static readonly TimeSpan MaxLife = TimeSpan.FromDays(36_500);
 
     public static (ApiKey Key, string Secret) Bind(ApiKeyBody body, TimeProvider time)
     {
-        if (body.Name is not { Length: > 0 and <= MaxNameLength } name || name.Any(char.IsControl))
-            throw BadInput.Request($"name must have 1 to {MaxNameLength} characters, and no control characters.");
+        var name = CredentialMembers.ReadName(body.Name);
         if (!Enum.TryParse<Role>(body.Role, ignoreCase: true, out var role) || !Enum.IsDefined(role) || Permission.NameOf(role) != body.Role)
             throw BadInput.Request("role must be reader, writer, operator or admin.");
         if (body.Keyspaces is not null && role > Role.Writer)
@@ -47,12 +45,6 @@ internal static class ApiKeyBinder
             : throw BadInput.Request($"The prefix of $.keyspaces[{index}] has {prefix.Length} bytes; it must have 1 to {MaxPrefixBytes}, or be absent.");
     }
 
-    private static DateTimeOffset BindExpiry(string text, DateTimeOffset now)
-    {
-        var start = now.ToUnixTimeMilliseconds();
-        var life = Duration.TryParse(text, out var duration) ? (long)duration.TotalMilliseconds : AsOf.TryParse(text, out var end) ? end.Milliseconds - start : 0;
-        return life > 0 && life <= MaxLife.TotalMilliseconds
-            ? DateTimeOffset.FromUnixTimeMilliseconds(start + life)
-            : throw BadInput.Request($"expires is '{QueryParameters.Shorten(text)}'; it must be a duration like 90d or an RFC 3339 time, within the next {Duration.Format(MaxLife)}.");
-    }
+    private static DateTimeOffset BindExpiry(string text, DateTimeOffset now) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(now.ToUnixTimeMilliseconds()) + CredentialMembers.ReadLifetime(text, now, MaxLife);
 }

@@ -32,6 +32,8 @@ internal static class ErrorTable
             "Nothing was applied. Retry after the time in Retry-After, with jitter."),
         NotApplied(ErrorCode.ApiKeyNotFound, "api_key_not_found", 404, "No such API key",
             "It never existed, or it was revoked. GET /v1/admin/keys lists the keys."),
+        NotApplied(ErrorCode.JoinTokenNotFound, "join_token_not_found", 404, "No such join token",
+            "It never existed, or it was revoked. GET /v1/admin/tokens lists the tokens."),
         NotApplied(ErrorCode.KeyNotFound, "key_not_found", 404, "No such key",
             "The key does not exist at the timestamp of the read."),
         NotApplied(ErrorCode.KeyspaceNotFound, "keyspace_not_found", 404, "No such keyspace",

@@ -158,4 +158,7 @@ public enum ErrorCode
 
     /// <summary>The backup is cut short or damaged, or lacks a backup that it continues.</summary>
     BackupDamaged,
+
+    /// <summary>No such join token.</summary>
+    JoinTokenNotFound,
 }

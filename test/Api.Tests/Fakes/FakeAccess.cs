@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Api.Tests.Fakes;
 
-/// <summary>API keys in memory, and no audit log. A node learns of a key only by a refresh, as if another node had created it.</summary>
+/// <summary>API keys and audit entries in memory. A node learns of a key only by a refresh, as if another node had created it.</summary>
 internal sealed class FakeAccess : IApiKeyStore, IAuditLog
 {
     private readonly ConcurrentDictionary<string, ApiKey> _stored = new(StringComparer.Ordinal);
@@ -11,6 +11,9 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
 
     /// <summary>Fails every refresh.</summary>
     public Failure? Outage { get; set; }
+
+    /// <summary>The acts that have ended.</summary>
+    public ConcurrentQueue<AuditEntry> Ended { get; } = [];
 
     public ApiKey? Find(string id) => Array.Find(_known, key => key.Id == id);
 
@@ -25,7 +28,11 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
     public Task<AuditEntry> BeginAsync(string action, string target, ApiKey? by, string? address) =>
         Task.FromResult(new AuditEntry("", default, "node1", by?.Id, by?.Name, address, action, target, Status: null, Detail: null));
 
-    public Task EndAsync(AuditEntry entry, int status, string? detail) => Task.CompletedTask;
+    public Task EndAsync(AuditEntry entry, int status, string? detail)
+    {
+        Ended.Enqueue(entry with { Status = status, Detail = detail });
+        return Task.CompletedTask;
+    }
 
     public Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<AuditEntry>>([]);
 }

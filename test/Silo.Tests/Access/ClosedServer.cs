@@ -48,6 +48,9 @@ public sealed class ClosedServer : IAsyncLifetime
 
         // A user confuses id and secret. This comes first, because the log leaves out events that repeat often.
         Assert.Equal(404, (await SendAsync(Admin, $"DELETE /v1/admin/keys/{Admin}")).Status);
+        var joinToken = $"gdbjoin_{Guid.NewGuid():N}_{Guid.NewGuid():N}";
+        _secrets.Add(joinToken);
+        Assert.Equal(400, (await SendAsync(Admin, $"DELETE /v1/admin/tokens/{joinToken}")).Status);
         Assert.Equal(201, (await SendAsync(Admin, "PUT /v1/keyspaces/sorted", "{'partitioning':'range','splitKeys':['b/split']}")).Status);
         Assert.Equal(201, (await SendAsync(Admin, "PUT /v1/keyspaces/hashed", "{'partitioning':'hash','partitions':1}")).Status);
     }
@@ -60,6 +63,7 @@ public sealed class ClosedServer : IAsyncLifetime
         process.Terminate();
         await process.ExitAsync(CancellationToken.None);
         Assert.Contains("/v1/admin/keys/*** ", process.Errors, StringComparison.Ordinal); // ASP.NET did log requests
+        Assert.Contains("/v1/admin/tokens/*** ", process.Errors, StringComparison.Ordinal);
         var files = Directory.GetFiles(Path.GetDirectoryName(AdminFile)!, "*", SearchOption.AllDirectories).Where(file => file != AdminFile);
         foreach (var bytes in files.Select(File.ReadAllBytes).Append(Encoding.UTF8.GetBytes(process.Errors + process.Output)))
             Assert.DoesNotContain(_secrets.Append(_certificate.Key.Split('\n')[2]), secret => bytes.AsSpan().IndexOf(Encoding.ASCII.GetBytes(secret[^50..^20])) >= 0);
