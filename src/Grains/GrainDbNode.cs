@@ -66,6 +66,7 @@ public static class GrainDbNode
         services.AddSingleton<MetaCache>();
         services.AddSingleton<MetaRequests>();
         services.AddSingleton<MetaFormation>();
+        services.AddSingleton<LeaderSearch>();
         services.AddSingleton<LeaderRoutes>();
         services.AddSingleton<LeaderCampaign>();
         services.AddSingleton<LeaderHandover>();

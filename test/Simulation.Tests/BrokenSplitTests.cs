@@ -17,6 +17,7 @@ public sealed class BrokenSplitTests
     [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Script.None))]
     [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Script.None))]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Script.None))]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None))]
     [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Script.None))]
     [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None))]
     [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Script.GivenUp))]

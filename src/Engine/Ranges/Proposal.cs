@@ -22,6 +22,9 @@ internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes,
     /// <summary>A transaction record, which is applied from its payload; otherwise null.</summary>
     public TransactionalRecord? Transactional { get; init; }
 
+    /// <summary>The head of a <see cref="RangeRecordType.WriteWithId"/> record; otherwise it has no id.</summary>
+    public LoggedWrite Logged { get; init; }
+
     public bool HasRecord { get; init; }
 
     /// <summary>Whether the proposal repeats the request of the record at its position. If that record's outcome is unknown, so is this one's.</summary>

@@ -6,6 +6,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Ranges;
@@ -31,6 +32,9 @@ internal sealed class ProposalQueue(Leadership leadership)
 
     // The number of pending proposals with a record of their own.
     private int _records;
+
+    // The number of pending records of repetitions. Only while there are any does a first attempt search the proposals for its id.
+    private int _repetitions;
 
     // The newest record, for which a new answer must wait.
     private Lsn _lastLsn;
@@ -63,6 +67,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="gcThreshold">The GC threshold that the record sets; zero for none.</param>
     /// <param name="configuration">The configuration in the record; null for none.</param>
     /// <param name="transactional">The transaction record, if it is one.</param>
+    /// <param name="logged">The head of the record, if it has a write's id.</param>
     /// <returns>Null if the log refuses the record; see <see cref="WhyRefused"/>.</returns>
     public Proposal? Propose(
         byte type,
@@ -72,16 +77,18 @@ internal sealed class ProposalQueue(Leadership leadership)
         WriteResult result,
         Timestamp gcThreshold = default,
         RangeConfiguration? configuration = null,
-        TransactionalRecord? transactional = null)
+        TransactionalRecord? transactional = null,
+        LoggedWrite logged = default)
     {
         var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
         if (_payload.Capacity > KeptPayloadBytes)
             _payload = new();
         if (!isTaken)
             return null;
-        var proposal = new Proposal(lsn, timestamp, writes, result) { HasRecord = true, GcThreshold = gcThreshold, Transactional = transactional };
+        var proposal = new Proposal(lsn, timestamp, writes, result) { HasRecord = true, GcThreshold = gcThreshold, Transactional = transactional, Logged = logged };
         _pending.Enqueue(proposal);
         _records++;
+        _repetitions += logged.IsRepetition ? 1 : 0;
         _lastLsn = lsn;
         _lastTimestamp = timestamp;
         foreach (var write in writes ?? [])
@@ -107,6 +114,20 @@ internal sealed class ProposalQueue(Leadership leadership)
         var repeated = new Proposal(original.Lsn, original.Timestamp, writes: null, result) { SharesRecord = true };
         _pending.Enqueue(repeated);
         return repeated.Task;
+    }
+
+    /// <summary>Returns the pending record of another attempt of a write; null if there is none.</summary>
+    public Proposal? FindAttempt(WriteId id, bool isRepetition)
+    {
+        if (!isRepetition && _repetitions == 0)
+            return null;
+        foreach (var proposal in _pending)
+        {
+            if (proposal.Logged.Id == id)
+                return proposal;
+        }
+
+        return null;
     }
 
     /// <summary>Completes when everything proposed so far is committed or given up.</summary>
@@ -143,6 +164,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         {
             Apply(applied);
             _records--; // after Apply: if that throws, half of the record may be applied, and reads must stay below it
+            _repetitions -= applied.Logged.IsRepetition ? 1 : 0;
         }
 
         _pending.Dequeue();
@@ -160,7 +182,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         foreach (var proposal in all)
             proposal.Result = WriteResult.Failed((proposal.HasRecord || proposal.SharesRecord) && proposal.Lsn < firstNotSent ? unknown : notSent);
         _pending.Clear();
-        _records = 0;
+        (_records, _repetitions) = (0, 0);
         Overlay.Clear();
         Ahead.Clear();
         return all;
@@ -196,8 +218,14 @@ internal sealed class ProposalQueue(Leadership leadership)
 
         foreach (var write in proposal.Writes ?? [])
             ApplyWrite(write, proposal.Timestamp);
+        if (!proposal.Logged.Id.IsNone)
+            _replica.Transactions.Writes.Apply(proposal.Logged, proposal.Timestamp);
         if (!proposal.GcThreshold.IsZero)
+        {
             _replica.Store.SetGcThreshold(proposal.GcThreshold);
+            _replica.Transactions.Writes.Expire(proposal.Timestamp);
+        }
+
         _replica.MarkApplied(proposal.Lsn, proposal.Timestamp, changed: proposal.Writes is not null || !proposal.GcThreshold.IsZero);
     }
 

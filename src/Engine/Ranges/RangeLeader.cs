@@ -12,7 +12,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The leader of one range. It campaigns for leadership, evaluates plain writes in the order of the log, and tells its parts which records are committed.
+/// The leader of one range. It campaigns for leadership, and tells its parts which records are committed.
 /// <para>
 /// States: created → serving (<see cref="StartAsync"/>: a quorum has promised a higher epoch, the most complete log is adopted, and the epoch's first record is
 /// committed) → stopped (<see cref="DisposeAsync"/>: it refuses new requests, finishes accepted ones and releases the lease). It also ends if the replica
@@ -25,7 +25,7 @@ namespace GrainDb.Engine.Ranges;
 /// </para>
 /// <para>
 /// Callers use <see cref="IKeyRange"/> for a leader on their node as well as for a remote grain. So the leader has all operations, and passes them to its
-/// parts: <see cref="LeaderReader"/>, <see cref="TransactionParticipant"/>, <see cref="TransactionDecisions"/>, <see cref="RangeChangeFeed"/>.
+/// parts: <see cref="PlainWrites"/>, <see cref="LeaderReader"/>, <see cref="TransactionParticipant"/>, <see cref="TransactionDecisions"/>, <see cref="RangeChangeFeed"/>.
 /// </para>
 /// <para>
 /// Public members may be called on any thread. All parts share the replica's gate, which is held only briefly and never across an await. So everything that one
@@ -44,6 +44,7 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     private readonly UnfinishedTransactions _unfinished;
     private readonly LeaderReader _reader;
     private readonly TransactionParticipant _transactions;
+    private readonly PlainWrites _writes;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Creates a leader that does not serve yet.</summary>
@@ -63,6 +64,7 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
         _reader = new LeaderReader(_leadership, _proposals, _unfinished);
         Decisions = new TransactionDecisions(_leadership, _proposals, _unfinished);
         _transactions = new TransactionParticipant(_leadership, _proposals, _checks, _unfinished, Decisions);
+        _writes = new PlainWrites(_leadership, _proposals, _transactions);
         Changes = new RangeChangeFeed(_leadership, _proposals);
         Retention = new VersionRetention(_leadership, _proposals, _reader, Changes);
         Candidate = new Candidate(options.Node, options.Nonce);

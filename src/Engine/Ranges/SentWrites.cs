@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="epoch">The epoch of the deposed leader.</param>
 internal sealed class SentWrites(ReplicaAcceptor acceptor, Epoch epoch)
 {
-    /// <summary>An election takes about a second. After this, the outcome stays unknown.</summary>
+    /// <summary>An election takes about a second. After this the answer is unknown, and the sender repeats the write if it has an id.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);

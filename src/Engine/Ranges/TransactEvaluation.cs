@@ -1,3 +1,4 @@
+using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -44,6 +45,22 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
 
         result = result with { Committed = failed.Count == 0 };
         return null;
+    }
+
+    /// <summary>
+    /// Evaluates a committed transaction again, because its answer was lost. It found the versions just below its commit timestamp, and these never change.
+    /// </summary>
+    /// <returns>Null if they were collected, or if one of them expired exactly at the commit, so that the transaction did not see it.</returns>
+    public TransactResult? Recall(RangeTransact request, MvccStore store, Timestamp commit)
+    {
+        var state = new NewestState(store, new ProposalOverlay(), new Timestamp(commit.Value - 1));
+        var transaction = request.Request with { Checks = [] };
+        if (!store.CanReadAt(state.At) || Read(request with { Request = transaction }, state, out var result) is not null
+            || MakeWrites(transaction, state, out _, out var increments) is not null)
+            return null;
+        var found = result.Reads.SelectMany(read => read.Rows ?? (read.Item is { } item ? [item] : []))
+            .Concat(transaction.Writes.Where(write => write.Increment is not null).Select(write => state.Find(write.Write.Key)).OfType<ScanItem>());
+        return found.Any(item => item.ExpiresAt == commit) ? null : result with { CommitTimestamp = commit, Increments = increments };
     }
 
     /// <summary>Returns the writes, with the new values for increments.</summary>

@@ -256,11 +256,8 @@ internal sealed class TransactionParticipant(
             return stamp.To(record => Repeated(request, record));
         if (decisions.TryFindDecided(request.Transaction, out var decided))
         {
-            // Without an idempotency key the earlier reads are not stored.
             return Attempted<TransactResult>.Once(
-                new(decided),
-                failure => TransactResult.Failed(WithTransaction(failure, request.Transaction)),
-                done => new TransactResult { Committed = true, CommitTimestamp = done.Version, Transaction = request.Transaction });
+                new(decided), failure => TransactResult.Failed(WithTransaction(failure, request.Transaction)), done => Recall(request, done.Version));
         }
 
         if (State.Commits.MayHaveForgotten(request.Transaction))
@@ -268,6 +265,16 @@ internal sealed class TransactionParticipant(
         if (decisions.WhyForgotten(request.Transaction) is { } forgotten)
             return TransactResult.Failed(forgotten);
         return null;
+    }
+
+    /// <summary>Returns the answer of a transaction that has committed, with its reads if they can be found again. Takes the gate.</summary>
+    private TransactResult Recall(RangeTransact request, Timestamp commit)
+    {
+        lock (_replica.Gate)
+        {
+            return (leadership.Refusal is null ? _evaluation.Recall(request, _replica.Store, commit) : null)
+                ?? new TransactResult { Committed = true, CommitTimestamp = commit, Transaction = request.Transaction };
+        }
     }
 
     private static TransactResult Repeated(RangeTransact request, IdempotencyRecord record)

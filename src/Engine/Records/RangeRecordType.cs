@@ -30,6 +30,9 @@ public static class RangeRecordType
     /// <summary>Versions of a backup. Payload: a GC threshold or zero (8 bytes, little-endian), and a <see cref="VersionBlock"/>.</summary>
     public const byte Import = 9;
 
+    /// <summary>The outcome of a write that is remembered by its id. Payload: <see cref="LoggedWrite"/>, and then <see cref="RangeWriteCodec"/>.</summary>
+    public const byte WriteWithId = 10;
+
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>
     internal const int LeaderStartHeaderBytes = 8;
 }

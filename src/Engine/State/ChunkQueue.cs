@@ -15,6 +15,9 @@ internal sealed class ChunkQueue<T>
 
     public int Count { get; private set; }
 
+    /// <summary>An entry, counted from the oldest.</summary>
+    public ref readonly T this[int index] => ref _chunks[(_head + index) / ChunkLength][(_head + index) % ChunkLength];
+
     public void Enqueue(T entry)
     {
         var position = _head + Count;

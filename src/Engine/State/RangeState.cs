@@ -35,11 +35,16 @@ internal sealed class RangeState
             case RangeRecordType.LeaderStart or RangeRecordType.Configuration:
                 return false;
             case RangeRecordType.Write:
-                foreach (var write in RangeWriteCodec.Decode(record.Payload))
-                    Store.Apply(write.Key.Span, record.Timestamp, write.IsTombstone, write.ExpiresAt, write.Stored.Span);
+                Write(RangeWriteCodec.Decode(record.Payload), record.Timestamp);
+                return true;
+            case RangeRecordType.WriteWithId:
+                var payload = new PayloadReader(record.Payload, "write record");
+                Transactions.Writes.Apply(LoggedWrite.ReadHead(payload, record.Timestamp), record.Timestamp);
+                Write(RangeWriteCodec.Decode(payload), record.Timestamp);
                 return true;
             case RangeRecordType.GcThreshold:
                 Store.SetGcThreshold(new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(record.Payload.Span)));
+                Transactions.Writes.Expire(record.Timestamp);
                 return true;
             case RangeRecordType.Prepare or RangeRecordType.Resolve or RangeRecordType.Commit:
                 Transactions.Apply(record.Type, record.Timestamp, record.Payload, Store);
@@ -55,6 +60,12 @@ internal sealed class RangeState
             default:
                 throw new InvalidDataException($"record {record.Lsn} has the unknown type {record.Type}; a newer version of the program may have written it");
         }
+    }
+
+    private void Write(IEnumerable<RangeWriteCodec.Entry> writes, Timestamp commit)
+    {
+        foreach (var write in writes)
+            Store.Apply(write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, write.Stored.Span);
     }
 
     /// <summary>A threshold ends the import. A repeated record after it is ignored, because its effect would depend on how far this replica has collected.</summary>

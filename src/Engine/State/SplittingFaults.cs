@@ -29,6 +29,9 @@ internal static class SplittingFaults
         // The new range does not know which repeatable requests were carried out.
         ForgetResults = new(),
 
+        // The new range does not know the ids of the writes before the split.
+        ForgetWriteIds = new(),
+
         // The voters of a range change although its last split is unfinished.
         ChangeVotersMeanwhile = new(),
 

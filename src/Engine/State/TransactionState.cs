@@ -7,8 +7,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// A range's data about transactions: prepared ones, unsettled commits, remembered decisions and commits, and results by idempotency key. It depends only on
-/// the log.
+/// A range's data about transactions: prepared ones, unsettled commits, remembered decisions and commits, results by idempotency key, and writes by
+/// their ids. It depends only on the log.
 /// <para>
 /// Invariants: an intent exists from its prepare record to its resolve record. A decision is remembered until the transaction's deadline, so that a late
 /// prepare is refused. A commit that this range decided for others is known until all of them have it (<see cref="Unsettled"/>).
@@ -43,7 +43,10 @@ internal sealed class TransactionState
     /// <summary>Results by idempotency key.</summary>
     public IdempotencyMemory<StoredResult> Idempotency { get; } = new();
 
-    public bool IsEmpty => Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Idempotency.Count == 0 && !IsClosed;
+    /// <summary>The newest plain writes by their ids.</summary>
+    public LoggedWrites Writes { get; } = new();
+
+    public bool IsEmpty => Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Idempotency.Count + Writes.Count == 0 && !IsClosed;
 
     /// <summary>Applies a <see cref="RangeRecordType.Prepare"/>, <see cref="RangeRecordType.Resolve"/> or <see cref="RangeRecordType.Commit"/> record.</summary>
     /// <exception cref="InvalidDataException">The payload is invalid or contradicts the present state.</exception>
@@ -81,8 +84,15 @@ internal sealed class TransactionState
         FindCommit(transaction) ?? (Decisions.Find(transaction) is { } decision && decision != Resolution.Fence ? decision : null);
 
     /// <summary>Captures the present state, to encode it later.</summary>
-    public TransactionStateCapture Capture() =>
-        new([.. Prepared.ByAge], Decisions.Capture(), Commits.Capture(), Idempotency.Capture(), [.. Unsettled.ByAge], Decisions.ForgottenUpTo, IsClosed);
+    public TransactionStateCapture Capture() => new(
+        [.. Prepared.ByAge],
+        Decisions.Capture(),
+        Commits.Capture(),
+        Idempotency.Capture(),
+        [.. Unsettled.ByAge],
+        Decisions.ForgottenUpTo,
+        IsClosed,
+        WriteIdFaults.CheckpointWithoutIds ? LoggedWritesCapture.Empty : Writes.Capture());
 
     /// <summary>
     /// Captures what a new range takes over that is split off now: decisions and results, so that late or repeated requests get the same answer there. Commits that others have not confirmed
@@ -97,7 +107,8 @@ internal sealed class TransactionState
             SplittingFaults.ForgetResults ? [] : Idempotency.Capture(),
             [],
             Decisions.ForgottenUpTo,
-            IsClosed)
+            IsClosed,
+            SplittingFaults.ForgetWriteIds ? LoggedWritesCapture.Empty : Writes.Capture())
         : throw new InvalidDataException($"the range is split although {Prepared.Count} transactions are prepared");
 
     private void Apply(Resolution resolution, Timestamp timestamp, MvccStore store)

@@ -20,6 +20,8 @@ namespace GrainDb.Engine.State;
 /// section 5, commits decided here that are not settled, oldest first: 16 transaction | u64 commit timestamp | u16 others, each: i64 range
 /// section 6, decisions forgotten for lack of room: u64 latest start of their transactions
 /// section 7, closed: u8 1
+/// section 8, ids of writes that were forgotten: u64 latest of first attempts | u64 latest of repetitions
+/// section 9, writes by their ids: <see cref="LoggedWrite"/>
 /// </code>
 /// A section may fill several blocks. Sections are in order, and empty ones are left out.
 /// </summary>
@@ -30,7 +32,8 @@ internal sealed class TransactionStateCapture(
     IReadOnlyCollection<StoredResult> idempotency,
     IReadOnlyCollection<UnsettledCommit> unsettled,
     Timestamp forgottenUpTo,
-    bool isClosed)
+    bool isClosed,
+    LoggedWritesCapture writes)
 {
     private const byte BlockVersion = 129;
     private const byte PreparedSection = 1;
@@ -40,6 +43,8 @@ internal sealed class TransactionStateCapture(
     private const byte UnsettledSection = 5;
     private const byte ForgottenSection = 6;
     private const byte ClosedSection = 7;
+    private const byte ForgottenWritesSection = 8;
+    private const byte WritesSection = 9;
     private const int HeaderBytes = 6;
 
     /// <summary>Whether a block of a checkpoint has data about transactions.</summary>
@@ -54,7 +59,9 @@ internal sealed class TransactionStateCapture(
             .Concat(Blocks(IdempotencySection, idempotency, WriteResult, maxBytes))
             .Concat(Blocks(UnsettledSection, unsettled, WriteUnsettled, maxBytes))
             .Concat(Blocks(ForgottenSection, forgottenUpTo.IsZero ? Array.Empty<Timestamp>() : [forgottenUpTo], static (upTo, block) => new PayloadWriter(block).Timestamp(upTo), maxBytes))
-            .Concat(Blocks(ClosedSection, isClosed ? [true] : Array.Empty<bool>(), static (_, block) => new PayloadWriter(block).Byte(1), maxBytes));
+            .Concat(Blocks(ClosedSection, isClosed ? [true] : Array.Empty<bool>(), static (_, block) => new PayloadWriter(block).Byte(1), maxBytes))
+            .Concat(Blocks(ForgottenWritesSection, writes.HasForgotten ? [writes] : Array.Empty<LoggedWritesCapture>(), WriteForgotten, maxBytes))
+            .Concat(Blocks(WritesSection, writes.Writes, static (write, block) => write.WriteEntry(new PayloadWriter(block)), maxBytes));
 
     /// <summary>Adds the content of a block to a new state. Blocks must come in the order in which they were written.</summary>
     /// <exception cref="InvalidDataException">The block is malformed.</exception>
@@ -92,6 +99,12 @@ internal sealed class TransactionStateCapture(
                 case ClosedSection:
                     into.IsClosed = input.Flags(1) == 1;
                     break;
+                case ForgottenWritesSection:
+                    into.Writes.Restore(input.Timestamp(), input.Timestamp());
+                    break;
+                case WritesSection:
+                    into.Writes.Add(LoggedWrite.ReadEntry(input));
+                    break;
                 default:
                     throw new InvalidDataException($"a block of transactions has an unknown section {section}");
             }
@@ -100,7 +113,7 @@ internal sealed class TransactionStateCapture(
         input.End();
     }
 
-    private static IEnumerable<byte[]> Blocks<T>(byte section, IReadOnlyCollection<T> entries, Action<T, ArrayBufferWriter<byte>> write, int maxBytes)
+    private static IEnumerable<byte[]> Blocks<T>(byte section, IEnumerable<T> entries, Action<T, ArrayBufferWriter<byte>> write, int maxBytes)
     {
         var block = new ArrayBufferWriter<byte>();
         var count = 0;
@@ -156,6 +169,13 @@ internal sealed class TransactionStateCapture(
         output.UInt16(commit.Others.Length);
         foreach (var other in commit.Others)
             output.Int64(other.Value);
+    }
+
+    private static void WriteForgotten(LoggedWritesCapture writes, ArrayBufferWriter<byte> block)
+    {
+        var output = new PayloadWriter(block);
+        output.Timestamp(writes.FirstForgottenUpTo);
+        output.Timestamp(writes.RepeatedForgottenUpTo);
     }
 
     private static RangeId[] ReadRanges(PayloadReader input)

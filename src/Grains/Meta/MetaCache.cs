@@ -1,3 +1,5 @@
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
@@ -21,6 +23,9 @@ internal sealed class MetaCache
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a write without an answer is repeated, and the pause before each repetition. An election takes a second or two.</summary>
+    private static readonly TimeSpan RepeatFor = TimeSpan.FromSeconds(5), RepeatPause = TimeSpan.FromMilliseconds(50);
+
     private const string Silent = "the meta range did not answer in time";
 
     private static readonly WriteCondition NotExists = new(ConditionKind.NotExists, default);
@@ -29,6 +34,7 @@ internal sealed class MetaCache
     private readonly NodeStorage _storage;
     private readonly LeaderRoutes _routes;
     private readonly TimeProvider _time;
+    private readonly ulong _sender = (ulong)Random.Shared.NextInt64();
     private Task<MetaSnapshot>? _refresh;
     private volatile MetaSnapshot? _current;
 
@@ -46,6 +52,9 @@ internal sealed class MetaCache
     public MetaSnapshot? Current => _current;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
+
+    /// <summary>Returns the id for a new write to any range; none while some nodes cannot read ids, or this node has no timestamps yet.</summary>
+    public WriteId NewWriteId() => _current is { WritesHaveIds: true } && _storage.Clock.IsSettled ? new(_storage.Clock.Now(), _sender) : WriteId.None;
 
     /// <summary>A view that is at least as new as this call.</summary>
     /// <exception cref="GrainDbException">The meta range cannot be read, or does not exist yet.</exception>
@@ -112,7 +121,7 @@ internal sealed class MetaCache
 
     /// <summary>The operations of the meta range's leader.</summary>
     /// <exception cref="GrainDbException">Nothing is heard of it.</exception>
-    private IKeyRange MetaLeader => _routes.Find(RangeId.Meta);
+    private IKeyRange MetaLeader => _routes.Find(RangeId.Meta, MetaRange);
 
     private async Task<MetaChangeResult> TryWriteAsync(
         CatalogRow catalog,
@@ -125,14 +134,39 @@ internal sealed class MetaCache
             .Select(change => change.ToWrite())
             .Prepend(MetaChange.Put(MetaRows.CatalogKey, catalog).ToWrite() with { Condition = condition })
             .ToArray();
-        var result = await MetaLeader.WriteAsync(new RangeWrite(writes, MetaRange.Generation) { Idempotency = idempotency }).AsTask().WaitAsync(cancellationToken)
-            .OrThrowAsync(Failure.Unknown(ErrorCode.OutcomeUnknown, Silent));
+        var result = await WriteAsync(writes, idempotency, cancellationToken);
         if (result.Failure is { Code: not ErrorCode.VersionMismatch } failure)
             throw Failed(failure);
 
         // The write is what it is, whether or not the new view can be fetched now.
         await ((Task)RefreshAsync(cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return new(IsDone: result is { Failure: null, IsRepeated: false }, result.IsRepeated ? result.Answer : default(ReadOnlyMemory<byte>?));
+    }
+
+    /// <summary>Writes, and repeats an attempt without an answer by its id.</summary>
+    private async Task<WriteResult> WriteAsync(KeyWrite[] writes, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    {
+        var attempts = new WriteAttempts(NewWriteId(), HasKey: false);
+        TimeBudget? repeating = null;
+        while (true)
+        {
+            WriteResult result;
+            try
+            {
+                var request = new RangeWrite(writes, MetaRange.Generation) { Idempotency = idempotency, Id = attempts.Id, IsRepetition = attempts.IsRepetition };
+                result = await MetaLeader.WriteAsync(request).AsTask().WaitAsync(cancellationToken).OrThrowAsync(Failure.Unknown(ErrorCode.OutcomeUnknown, Silent));
+            }
+            catch (GrainDbException exception)
+            {
+                result = WriteResult.Failed(exception.Failure);
+            }
+
+            if (attempts.Settle(result, out attempts) is { } settled)
+                return settled;
+            repeating ??= new TimeBudget(_time, RepeatFor);
+            if (attempts.Unanswered is { } unanswered && !await repeating.Value.TryPauseAsync(RepeatPause, cancellationToken))
+                return WriteResult.Failed(unanswered);
+        }
     }
 
     /// <summary>A route to the meta range that is stale for a moment is no concern of the callers.</summary>
@@ -144,8 +178,20 @@ internal sealed class MetaCache
     private async Task<T> ReadAsync<T>(Func<IKeyRange, ValueTask<T>> read)
         where T : IFailable<T>
     {
-        var result = await read(MetaLeader).AsTask().WaitAsync(Patience, _time).OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, Silent)).ConfigureAwait(false);
+        var result = await AskLeaderAsync(read).WaitAsync(Patience, _time).OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, Silent)).ConfigureAwait(false);
         return result.Failure is { } failure ? throw Failed(failure) : result;
+    }
+
+    private async Task<T> AskLeaderAsync<T>(Func<IKeyRange, ValueTask<T>> read)
+    {
+        try
+        {
+            return await read(MetaLeader).ConfigureAwait(false);
+        }
+        catch (LeaderReplacedException)
+        {
+            return await read(MetaLeader).ConfigureAwait(false);
+        }
     }
 
     private async Task<MetaSnapshot> FetchAsync()

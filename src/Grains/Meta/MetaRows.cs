@@ -75,8 +75,11 @@ internal sealed record NodeRow(string Name, Guid Incarnation, string Region, dou
     /// <summary>The <see cref="RecordFormat"/> from which on a node exports and imports versions: no backup or restore begins before all nodes do.</summary>
     public const int KnowsBackups = 4;
 
+    /// <summary>The <see cref="RecordFormat"/> from which on a node reads writes with ids: no write gets one before all nodes do.</summary>
+    public const int KnowsWriteIds = 5;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = KnowsBackups;
+    public const int CurrentRecordFormat = KnowsWriteIds;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all nodes do. Zero, as of nodes of earlier versions: none.

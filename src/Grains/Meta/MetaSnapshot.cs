@@ -48,6 +48,7 @@ internal sealed class MetaSnapshot
             .ToFrozenDictionary(
                 region => region.Key,
                 region => new HashRing(catalog.RingVersion, region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()));
+        WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
     }
 
     private sealed class Rows
@@ -158,6 +159,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>The live node that does what one node is enough for: the first by name. Two that believe that they are it do no harm.</summary>
     public string? FirstLive(LiveNodes live) => Members.Select(node => node.Name).Where(name => live.Find(name) is not null).Min(StringComparer.Ordinal);
+
+    /// <summary>Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no row yet.</summary>
+    public bool WritesHaveIds { get; }
 
     /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
     public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);

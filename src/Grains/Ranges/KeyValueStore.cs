@@ -18,47 +18,20 @@ namespace GrainDb.Grains.Ranges;
 internal sealed class KeyValueStore(
     NodeOptions node, MetaCache meta, LocalRanges local, RangeCalls calls, ReadRouting routing, HybridLogicalClock clock, TimeProvider time) : IKeyValueStore
 {
-    /// <summary>Before a request with an idempotency key is sent again.</summary>
-    private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(100);
-
-    public ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken) => options.Idempotency is null
-        ? AttemptAsync(keyspace, write, options, timeout, cancellationToken)
-        : WriteUntilKnownAsync(keyspace, write, options, timeout, cancellationToken);
-
-    /// <summary>
-    /// A range knows a request by its idempotency key, so one whose answer was lost, with its leader perhaps, is sent again: where it took effect, the first
-    /// answer comes back. A refusal of the repetition says nothing of the first attempt, which may still be on its way.
-    /// </summary>
-    private async ValueTask<WriteResult> WriteUntilKnownAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var budget = new TimeBudget(time, timeout);
-        var first = await AttemptAsync(keyspace, write, options, timeout, cancellationToken);
-        if (first.Failure is not { Outcome: Outcome.Unknown })
-            return first;
-        while (await budget.TryPauseAsync(RepeatPause, cancellationToken) && !budget.IsOver)
-        {
-            var again = await AttemptAsync(keyspace, write, options, budget.Left, cancellationToken);
-            if (again.Failure is null or { Outcome: Outcome.Applied })
-                return again;
-            if (again.Failure is { Outcome: Outcome.NotApplied, Retryable: false })
-                break;
-        }
-
-        return first;
-    }
-
-    private async ValueTask<WriteResult> AttemptAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (KeyLimits.Check(write.Key) is { } invalid)
             return WriteResult.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
+        var view = meta.Current;
         if (TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader) && !IsSystem(keyspace))
         {
-            var request = RequestOf(range, routingKey);
+            // The only replica has no successor that could be asked.
+            var attempts = new WriteAttempts(range.Replicas.Length > 1 ? meta.NewWriteId() : WriteId.None, HasKey: options.Idempotency is not null);
             WriteResult result;
             try
             {
-                result = await WithinAsync(leader.WriteAsync(request), timeout, cancellationToken);
+                result = await WithinAsync(leader.WriteAsync(RequestOf(write, options, range, routingKey, attempts, budget)), timeout, cancellationToken);
             }
             catch (TimeoutException)
             {
@@ -66,27 +39,41 @@ internal sealed class KeyValueStore(
             }
 
             if (result.Failure is not { Retryable: true, Code: not ErrorCode.Overloaded })
-                return result;
+                return attempts.Settle(result, out attempts) ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken);
         }
 
-        return Seen(await calls.RunAsync(
-            snapshot => Route(snapshot, keyspace, write.Key, out var found, out var key) is { } failure
-                ? new(WriteResult.Failed(failure))
-                : IsSystem(keyspace)
-                    ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only to clients")))
-                    : calls.Leader(found!.Id).WriteAsync(RequestOf(found, key)),
-            isWrite: true,
-            waitsForLeader: true,
-            budget.Left,
-            cancellationToken));
+        return await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken);
+    }
 
-        RangeWrite RequestOf(RangeDescriptor range, ReadOnlyMemory<byte> key) => new([write with { Key = key }], range.Generation)
+    /// <summary>Sends a write to whoever leads. A repetition never goes to a later keyspace of the same name, which does not know the earlier attempts.</summary>
+    private async ValueTask<WriteResult> SendAsync(
+        string keyspace, KeyWrite write, WriteOptions options, WriteAttempts attempts, MetaSnapshot? firstView, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        return Seen(await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken));
+
+        ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts sent)
+        {
+            if (Route(snapshot, keyspace, write.Key, out var range, out var routingKey) is { } failure)
+                return new(WriteResult.Failed(failure));
+            if (IsSystem(keyspace))
+                return new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only to clients")));
+            if (sent.Unanswered is null)
+                firstView = snapshot;
+            else if (firstView?.FindActive(keyspace)?.Keyspace.CreatedAt != snapshot.FindActive(keyspace)!.Keyspace.CreatedAt)
+                return new(WriteResult.Failed(NoKeyspace(keyspace)));
+            return calls.Leader(range!.Id).WriteAsync(RequestOf(write, options, range, routingKey, sent, budget));
+        }
+    }
+
+    private static RangeWrite RequestOf(KeyWrite write, WriteOptions options, RangeDescriptor range, ReadOnlyMemory<byte> routingKey, WriteAttempts attempts, TimeBudget budget) =>
+        new([write with { Key = routingKey }], range.Generation)
         {
             Level = options.Level,
             Patience = options.Level == WriteLevel.All ? budget.LeftForCallee : TimeSpan.Zero,
             Idempotency = options.Idempotency,
+            Id = attempts.Id,
+            IsRepetition = attempts.IsRepetition,
         };
-    }
 
     public async ValueTask<ReadResult> ReadAsync(
         string keyspace,

@@ -1,8 +1,10 @@
+using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -10,7 +12,8 @@ namespace GrainDb.Grains.Ranges;
 
 /// <summary>
 /// Calls the leader of a range, in process where it is local, and tries again inside the deadline where that is safe: a read
-/// always, a write only when its failure says that nothing was proposed and a newer route or a moment may help.
+/// always, a write when its failure says that nothing was proposed and a newer route or a moment may help. A plain write is also repeated after an attempt
+/// without an answer, if the range knows it by its id or its idempotency key. Transactions repeat their steps themselves.
 /// </summary>
 internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvider time, ILogger<RangeCalls> logger)
 {
@@ -26,7 +29,25 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
 
     /// <summary>The leader of a range, by the way that is best now. Within an attempt.</summary>
     /// <exception cref="GrainDbException">Nothing can be asked at this moment; another attempt may find somebody.</exception>
-    public IKeyRange Leader(RangeId range) => routes.Find(range);
+    public IKeyRange Leader(RangeId range) => routes.Find(range, meta.Find(range));
+
+    /// <summary>Runs a plain write until its outcome is certain, it cannot be repeated, or the time is up.</summary>
+    /// <param name="attempts">What became of the attempts so far.</param>
+    /// <param name="attempt">Finds its route anew each time, and gives the request the id of the attempts.</param>
+    /// <param name="budget">Of all attempts together.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
+    public async ValueTask<WriteResult> WriteAsync(
+        WriteAttempts attempts, Func<MetaSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        for (var failed = 1; ; failed++)
+        {
+            if (attempts.Unanswered is { } unanswered && !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken))
+                return WriteResult.Failed(unanswered);
+            var result = await RunAsync(snapshot => attempt(snapshot, attempts), isWrite: true, waitsForLeader: true, budget.Left, cancellationToken);
+            if (attempts.Settle(result, out attempts) is { } settled)
+                return settled;
+        }
+    }
 
     /// <summary>Runs one operation until it succeeds, fails for good, or the time is up.</summary>
     /// <param name="attempt">Finds its route anew each time, since the map may have changed.</param>
@@ -64,6 +85,10 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 }
 
                 failure = found;
+            }
+            catch (LeaderReplacedException) when (!isWrite && !budget.IsOver)
+            {
+                continue; // the successor is known, so neither a pause nor a newer map is needed
             }
             catch (Exception exception) when (exception is not OperationCanceledException)
             {

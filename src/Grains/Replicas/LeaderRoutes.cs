@@ -9,54 +9,63 @@ namespace GrainDb.Grains.Replicas;
 
 /// <summary>
 /// Finds the leader of a range: in this process if it leads here; else on the node that this node's own replica follows, which hears of a new leader at once;
-/// else through the grain directory, which starts an election if nobody leads. The directory still names a node that hangs until that is declared dead, so it is
-/// asked last. A wrong route costs one attempt: a node that does not lead says so.
+/// else on the node that a <see cref="LeaderSearch"/> found when the way was silent; else through the grain directory, which starts an election if nobody leads.
+/// The directory still names a node that hangs until that is declared dead, so it is asked last. A wrong route costs one attempt: a node that does not lead says so.
 /// </summary>
-internal sealed class LeaderRoutes(NodeOptions node, LocalRanges local, ReplicaHost host, LiveNodes live, ReplicationOptions options, IGrainFactory grains)
+internal sealed class LeaderRoutes(
+    NodeOptions node, LocalRanges local, ReplicaHost host, LiveNodes live, LeaderSearch search, ReplicationOptions options, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>A leader that was silent for so many leases is looked for in the directory: the election that should have replaced it did not happen.</summary>
-    private const int LeasesUntilDirectory = 3;
+    /// <summary>So many leases after the last one ended, the own replica is not trusted to hear of the next leader: it may have lost its vote or its place.</summary>
+    private const int LeasesUntilSearch = 2;
 
-    /// <summary>
-    /// The last route to each range until it is <see cref="ForgetAll">forgotten</see>: making a reference to a grain costs as much as a short call.
-    /// </summary>
-    private readonly ConcurrentDictionary<RangeId, (string Node, IRangeLeaderGrain Grain)> _last = new();
+    /// <summary>How long a search waits for the reports of all nodes before it asks one of them to campaign.</summary>
+    private static readonly TimeSpan ReportPatience = TimeSpan.FromMilliseconds(200);
 
-    /// <exception cref="GrainDbException">Its leader is silent, and an election is due: try again in a moment.</exception>
-    public IKeyRange Find(RangeId range) => (IKeyRange?)local.Find(range) ?? FindElsewhere(range);
+    private static readonly TimeSpan PauseBetweenCampaigns = TimeSpan.FromSeconds(1);
 
-    /// <summary>The leader on a given node. It may not lead.</summary>
-    public IRangeLeaderGrain On(RangeId range, string name)
-    {
-        if (_last.TryGetValue(range, out var last) && last.Node == name)
-            return last.Grain;
-        var grain = grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, name).ToString());
-        _last[range] = (name, grain);
-        return grain;
-    }
+    /// <summary>The routes to each range until it is <see cref="ForgetAll">forgotten</see>: making a reference to a grain costs as much as a short call.</summary>
+    private readonly ConcurrentDictionary<RangeId, Routes> _routes = new();
 
     /// <summary>Ranges to which a route is kept.</summary>
-    public IEnumerable<RangeId> Known => _last.Keys;
+    public IEnumerable<RangeId> Known => _routes.Keys;
+
+    /// <param name="range">The range.</param>
+    /// <param name="descriptor">The range as this node knows it; null if it does not.</param>
+    /// <exception cref="GrainDbException">Its leader is silent, and an election is due: try again in a moment.</exception>
+    public IKeyRange Find(RangeId range, RangeDescriptor? descriptor)
+    {
+        if (local.Find(range) is { } leader)
+            return leader;
+        var route = FindElsewhere(range, descriptor);
+        route.Descriptor = descriptor;
+        return route;
+    }
+
+    /// <summary>The leader on a given node. It may not lead.</summary>
+    public IRangeLeaderGrain On(RangeId range, string name) => (IRangeLeaderGrain)To(range, name).Grain;
 
     /// <summary>Drops the routes to ranges that are gone.</summary>
     public void ForgetAll(Func<RangeId, bool> isGone)
     {
-        foreach (var range in _last.Keys.Where(isGone))
-            _last.TryRemove(range, out _);
+        foreach (var range in _routes.Keys.Where(isGone))
+            _routes.TryRemove(range, out _);
     }
 
-    private IKeyRange FindElsewhere(RangeId range)
+    private LeaderRoute FindElsewhere(RangeId range, RangeDescriptor? descriptor)
     {
         if (host.FindOpen(range) is { } replica && LeaderOf(replica) is { } leader && live.Find(leader) is not null && (leader != node.Name || replica.ExpectsLeader))
         {
             // This node's own leader is in LocalRanges a moment after its replica follows it. The directory may still name the one that was silent.
             if (leader != node.Name && (replica.LeaseOverFor < TimeSpan.Zero || !replica.ExpectsLeader))
-                return On(range, leader);
-            if (replica.LeaseOverFor < options.LeaseDuration * (LeasesUntilDirectory - 1))
+                return To(range, leader);
+            var overdue = replica.LeaseOverFor - (options.LeaseDuration * LeasesUntilSearch);
+            if (overdue >= TimeSpan.Zero && (Found(range) ?? Search(descriptor, overdue)) is { } found)
+                return found;
+            if (overdue < TimeSpan.Zero || !search.Answers(leader))
                 throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"the leader of range {range} on node {leader} does not answer yet"));
         }
 
-        return grains.GetGrain<IKeyRangeGrain>(range.Value);
+        return Found(range) ?? (RoutesTo(range).Directory ??= new(range, node: null, grains.GetGrain<IKeyRangeGrain>(range.Value), IsReplaced, time));
     }
 
     /// <summary>The node that leads, or was just asked to lead; null when none is known.</summary>
@@ -64,4 +73,65 @@ internal sealed class LeaderRoutes(NodeOptions node, LocalRanges local, ReplicaH
         replica.ExpectsLeader ? replica.LeaderNode
         : replica.Heir.Length > 0 && replica.LeaseOverFor < options.LeaseDuration ? replica.Heir
         : null;
+
+    /// <summary>Whether another node leads than the one at the end of a silent route.</summary>
+    private bool IsReplaced(LeaderRoute route, TimeSpan overdue)
+    {
+        if (local.Find(route.Range) is not null)
+            return route.Node != node.Name;
+        if (host.FindOpen(route.Range) is { ExpectsLeader: true } replica && replica.LeaseOverFor < options.LeaseDuration * LeasesUntilSearch)
+            return replica.LeaseOverFor < TimeSpan.Zero && replica.LeaderNode != route.Node;
+        return Search(route.Descriptor, overdue) is { } found && found.Node != route.Node;
+    }
+
+    /// <summary>The route that a search found, until a call finds no leader there.</summary>
+    private LeaderRoute? Found(RangeId range) => RoutesTo(range).Found is { HasFailed: false } found && live.Find(found.Node!) is not null ? found : null;
+
+    /// <summary>Looks for the leader on the range's nodes. If none leads, one is asked to campaign: the voters of an idle range miss no leader.</summary>
+    /// <param name="descriptor">The range; null if it is not known.</param>
+    /// <param name="searched">How long the search has been going on.</param>
+    private LeaderRoute? Search(RangeDescriptor? descriptor, TimeSpan searched)
+    {
+        if (descriptor is null)
+            return null;
+        var routes = RoutesTo(descriptor.Id);
+        var (leader, candidate) = search.Look(descriptor);
+        if (leader is not null)
+        {
+            var found = To(descriptor.Id, leader);
+            found.HasFailed = false;
+            return routes.Found = found;
+        }
+
+        if (candidate is not null && searched >= ReportPatience && (routes.AskedToCampaign is not { } last || time.GetElapsedTime(last) >= PauseBetweenCampaigns))
+        {
+            routes.AskedToCampaign = time.GetTimestamp();
+            Task.Run(() => On(descriptor.Id, candidate).StandAsync()).Ignore();
+        }
+
+        return null;
+    }
+
+    private LeaderRoute To(RangeId range, string name)
+    {
+        var routes = RoutesTo(range);
+        return routes.Last is { } last && last.Node == name ? last
+            : routes.Last = new(range, name, grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, name).ToString()), IsReplaced, time);
+    }
+
+    private Routes RoutesTo(RangeId range) => _routes.GetOrAdd(range, static _ => new());
+
+    /// <summary>Not synchronized: a race makes a second route, and each watches its own calls.</summary>
+    private sealed class Routes
+    {
+        /// <summary>The last route to a given node.</summary>
+        public LeaderRoute? Last { get; set; }
+
+        public LeaderRoute? Found { get; set; }
+
+        public LeaderRoute? Directory { get; set; }
+
+        /// <summary>When a search last asked a node to campaign, as a timestamp of the time provider.</summary>
+        public long? AskedToCampaign { get; set; }
+    }
 }

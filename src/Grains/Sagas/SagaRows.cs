@@ -1,3 +1,5 @@
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
@@ -8,20 +10,20 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Writes to <c>system.sagas</c>, which clients cannot.</summary>
-internal sealed class SagaRows(RangeCalls calls)
+internal sealed class SagaRows(MetaCache meta, RangeCalls calls, TimeProvider time)
 {
     private const string ContentType = "application/json";
 
     /// <summary>Commits writes to one range atomically.</summary>
+    /// <remarks>A write with a stamp is not repeated here: the range would answer as if another request had written it. The saga's driver reads its log instead.</remarks>
     public ValueTask<WriteResult> WriteAsync(KeyWrite[] writes, IdempotencyStamp? stamp, TimeSpan timeout) => timeout <= TimeSpan.Zero
         ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
-        : calls.RunAsync(
-            snapshot => Route(snapshot, writes[0].Key) is { } range
-                ? calls.Leader(range.Id).WriteAsync(new RangeWrite(writes, range.Generation) { Idempotency = stamp })
+        : calls.WriteAsync(
+            new WriteAttempts(stamp is null ? meta.NewWriteId() : WriteId.None, HasKey: false),
+            (snapshot, sent) => Route(snapshot, writes[0].Key) is { } range
+                ? calls.Leader(range.Id).WriteAsync(new RangeWrite(writes, range.Generation) { Idempotency = stamp, Id = sent.Id, IsRepetition = sent.IsRepetition })
                 : new(WriteResult.Failed(NotCreated)),
-            isWrite: true,
-            waitsForLeader: true,
-            timeout,
+            new TimeBudget(time, timeout),
             CancellationToken.None);
 
     /// <summary>Reports a system keyspace that does not exist yet as unavailable, not as missing.</summary>

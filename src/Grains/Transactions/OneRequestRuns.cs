@@ -121,7 +121,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
     /// <summary>What the same attempt may not meet in a moment.</summary>
     private static bool IsWorthAnother(Failure failure) => failure.Code is ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress;
 
-    /// <summary>A range that is asked again tells when it committed; what was read then it remembers only with an idempotency key.</summary>
+    /// <summary>A range that is asked again tells when it committed, and nearly always what was read. A leader of an earlier version does not.</summary>
     private TransactResult Answered(TransactRequest request, TransactResult result)
     {
         context.Clock.TryReceive(result.CommitTimestamp);

@@ -2,6 +2,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -14,24 +15,36 @@ namespace GrainDb.Grains.Transactions;
 /// of one whose node is gone is found by its id (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionStore(
-    CoordinatorContext context, OneRequestRuns runs, TransactionSearch search, NodeOptions node, IGrainFactory grains, TimeProvider time) : ITransactionStore
+    CoordinatorContext context, OneRequestRuns runs, TransactionSearch search, LeaderSearch nodes, NodeOptions node, IGrainFactory grains, TimeProvider time) : ITransactionStore
 {
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long the grain directory may take to register a new transaction before this node looks whether another one is silent.</summary>
+    private static readonly TimeSpan RegistrationPatience = TimeSpan.FromMilliseconds(150);
+
+    /// <remarks>The id decides which node's part of the grain directory registers the transaction. If that may be a silent node, another id is drawn.</remarks>
     public async Task<TransactionBegun> BeginAsync(TransactionOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (TransactionCoordinator.WhyNotBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
-        var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
-        return await CallAsync(
-            id,
-            (grain, _) => grain.BeginAsync(options),
-            Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time"),
-            budget.Left,
-            cancellationToken);
+        var late = Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time");
+        while (true)
+        {
+            var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
+            var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
+            do
+            {
+                await ((Task)beginning).WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                if (beginning.IsCompleted || budget.IsOver || cancellationToken.IsCancellationRequested)
+                    return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+            }
+            while (!nodes.IsAnySilent());
+            DiscardAsync(id, beginning).Ignore();
+        }
     }
 
     public Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken) =>
@@ -145,6 +158,13 @@ internal sealed class TransactionStore(
         {
             return T.Failed(unanswered);
         }
+    }
+
+    /// <summary>Rolls back a transaction that begins after all, although nobody knows its id.</summary>
+    private async Task DiscardAsync(TransactionId transaction, Task<TransactionBegun> beginning)
+    {
+        if ((await beginning).Failure is null)
+            await grains.GetGrain<ITransactionGrain>(transaction.ToString()).RollbackAsync(RetryPause);
     }
 
     /// <summary>Whoever has a plausible id had a transaction once.</summary>

@@ -47,6 +47,10 @@ public sealed record WriteResult : IFailable<WriteResult>
     [Id(6)]
     public ReadOnlyMemory<byte> Answer { get; init; }
 
+    /// <summary>Whether the attempt failed because the range cannot tell by its <see cref="RangeWrite.Id"/> what became of other attempts.</summary>
+    [Id(7)]
+    public bool IsIdUnusable { get; init; }
+
     /// <summary>A failed write.</summary>
     public static WriteResult Failed(Failure failure) => new() { Failure = failure };
 }

@@ -20,6 +20,14 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     /// <summary>Stored with the effect; null for none.</summary>
     [Id(4)]
     public IdempotencyStamp? Idempotency { get; init; }
+
+    /// <summary>Logged with the write, so that it can be repeated; none until all nodes can read such a record.</summary>
+    [Id(5)]
+    public WriteId Id { get; init; }
+
+    /// <summary>Whether an earlier attempt with this <see cref="Id"/> may have taken effect, or still can.</summary>
+    [Id(6)]
+    public bool IsRepetition { get; init; }
 }
 
 /// <summary>A read of one routing key.</summary>

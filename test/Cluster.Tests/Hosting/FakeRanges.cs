@@ -51,7 +51,7 @@ internal sealed class FakeRanges
         var host = new ReplicaHost(
             options, storage, local, new ReplicaTransport(grains, Live), new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default, NoTransactionRecovery.Instance, Time, NullLogger<ReplicaHost>.Instance);
-        var routes = new LeaderRoutes(options, local, host, Live, ReplicationOptions.Default, grains);
+        var routes = new LeaderRoutes(options, local, host, Live, new LeaderSearch(Live, grains, Time), ReplicationOptions.Default, grains, Time);
         Cache = new MetaCache(storage, routes, Time);
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
@@ -333,6 +333,13 @@ internal sealed class FakeMetaLeader : SilentRange
     /// <summary>Somebody else changes a row between a node's look and its own change.</summary>
     public void Interfere() => _version = _version.Next;
 
+    /// <summary>The node, which was of the first release, runs this version now.</summary>
+    public void Upgrade()
+    {
+        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null) { RecordFormat = NodeRow.CurrentRecordFormat });
+        Interfere();
+    }
+
     /// <summary>Cuts the left range at <c>g</c>; what is above belongs to a new range.</summary>
     public void SplitLeft(RangeId upper)
     {
@@ -342,8 +349,9 @@ internal sealed class FakeMetaLeader : SilentRange
     }
 
     /// <summary>The keyspace was deleted, and another one has its name.</summary>
-    public void Recreate(RangeId only)
+    public void Recreate(RangeId only, Timestamp createdAt = default)
     {
+        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "wide", CreatedAt = createdAt }, KeyspaceState.Active));
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Left));
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Right));
         _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(new RangeDescriptor(only, "wide", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3")));

@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Keys;
@@ -35,17 +36,47 @@ public sealed class LostAnswerTests
     }
 
     [Fact]
-    public async Task Without_one_it_is_not_written_twice()
+    public async Task Without_one_and_among_nodes_that_know_no_ids_it_is_not_written_twice()
     {
         Leader.Refusals.Enqueue(Lost);
         Assert.Equal(Lost, (await WriteAsync(null)).Failure);
-        Assert.Single(Leader.Writes);
+        Assert.True(Assert.Single(Leader.Writes).Id.IsNone);
+    }
+
+    [Fact]
+    public async Task Once_all_nodes_know_ids_it_is_repeated_under_one()
+    {
+        _ranges.Meta.Upgrade();
+        Leader.Refusals.Enqueue(Failure.NotApplied(ErrorCode.Unavailable, "nobody leads"));
+        Leader.Refusals.Enqueue(Lost);
+        Assert.Null((await WriteAsync(null)).Failure);
+        Assert.Equal([false, false, true], Leader.Writes.Select(write => write.IsRepetition));
+        Assert.False(Assert.Single(Leader.Writes.Select(write => write.Id).Distinct()).IsNone);
+    }
+
+    [Fact]
+    public async Task It_is_not_repeated_in_a_later_keyspace_of_the_same_name()
+    {
+        _ranges.Meta.Upgrade();
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        Leader.Refusals.Enqueue(Lost);
+        var writing = Begin(null);
+        _ranges.Meta.Recreate(new RangeId(9), createdAt: new Timestamp(500));
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal(Lost, (await _ranges.PassTimeAsync(writing)).Failure);
+        Assert.Empty(_ranges.Leader(new RangeId(9)).Writes);
     }
 
     private async Task<WriteResult> WriteAsync(IdempotencyStamp? stamp)
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        return await _ranges.PassTimeAsync(Begin(stamp));
+    }
+
+    private Task<WriteResult> Begin(IdempotencyStamp? stamp)
+    {
         var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "1"u8.ToArray(), "", default, null);
-        return await _ranges.PassTimeAsync(_ranges.Keys.WriteAsync("wide", write, new WriteOptions(WriteLevel.Quorum, stamp), Hanging.Limit, TestContext.Current.CancellationToken).AsTask());
+        return _ranges.Keys.WriteAsync("wide", write, new WriteOptions(WriteLevel.Quorum, stamp), Hanging.Limit, TestContext.Current.CancellationToken).AsTask();
     }
 }

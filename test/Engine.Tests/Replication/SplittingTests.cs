@@ -47,6 +47,21 @@ public sealed class SplittingTests
     }
 
     [Fact]
+    public void TheNewRangeKnowsTheIdsOfWritesBeforeTheSplit()
+    {
+        var leader = Lead(_old, "node1");
+        var request = new RangeWrite([RangeRig.Put("z", "1")], Generation: 1) { Id = new(leader.Replica.Clock.Now(), Sender: 1) };
+        var written = _old.Run(leader.WriteAsync(request).AsTask()).Version;
+        Assert.Null(Split(leader));
+        Lead(_old, "node1", Lower);
+        FillAll();
+
+        var repeated = _new.Run(Lead(_new, "node2", Upper).WriteAsync(request with { IsRepetition = true }).AsTask());
+
+        Assert.Equal((null, written), (repeated.Failure, repeated.Version));
+    }
+
+    [Fact]
     public void TheNewRangeWritesAboveEverythingThatWasRead()
     {
         var leader = Lead(_old, "node1");

@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -13,7 +14,7 @@ namespace GrainDb.Simulation.Clients;
 
 /// <summary>
 /// One client of single keys: an operation, its answer, a pause, the next one. It routes as a node does: to where the leader was seen
-/// last, elsewhere when that is not it, and it sends again only what certainly did not happen.
+/// last, elsewhere when that is not it, and it sends again what certainly did not happen. Most writes have an id, and are also repeated without an answer.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -21,6 +22,8 @@ internal sealed class SimulatedClient
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan LatestRepetition = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(30);
+
+    private static readonly WriteResult NoAnswer = WriteResult.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer"));
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
@@ -33,6 +36,7 @@ internal sealed class SimulatedClient
     private RangeMap _map;
     private Timestamp _session;
     private int _values;
+    private WriteId _lastId;
 
     public SimulatedClient(SimulatedCluster cluster, int number)
     {
@@ -42,6 +46,7 @@ internal sealed class SimulatedClient
         _random = cluster.World.NewRandom(name);
         _process = new SimulatedProcess(cluster.World, name, _random);
         _clock = new NetworkClock(_process);
+        _lastId = new WriteId(Timestamp.Zero, (ulong)number);
         _staysWhereAnswered = number % 2 == 0;
         cluster.Network.Attach(_process);
         _process.Start(WorkAsync);
@@ -102,21 +107,33 @@ internal sealed class SimulatedClient
             condition,
             null);
         var request = new RangeWrite([write], Generation: 0) { Level = _random.Next(10) == 0 ? WriteLevel.All : WriteLevel.Quorum, Patience = TimeSpan.FromMilliseconds(300) };
+        var attempts = new WriteAttempts(_random.Next(4) == 0 ? WriteId.None : NewId(), HasKey: false);
         for (var attempt = 1; ; attempt++)
         {
             var (range, descriptor) = _map.At(write.Key.Span);
             var node = Route(range, attempt);
-            var result = await CallAsync(range, node, $"{operation}", leader => leader.WriteAsync(request with { Generation = descriptor.Generation }));
-            _answered[range] = result is { Failure: null } ? node : null;
-            LookAgain(result?.Failure);
-            if (result is null)
-                return; // nobody knows
+            var sent = request with { Generation = descriptor.Generation, Id = attempts.Id, IsRepetition = attempts.IsRepetition };
+            var answer = !sent.Id.IsNone && _random.Next(12) == 0
+                ? await GiveUpAsync(sent, range, node, $"{operation} given up")
+                : await CallAsync(range, node, $"{operation}{(sent.IsRepetition ? " again" : "")}", leader => leader.WriteAsync(sent));
+            _answered[range] = answer is { Failure: null } ? node : null;
+            LookAgain(answer?.Failure);
+            if (attempts.Settle(answer ?? NoAnswer, out attempts) is not { } result)
+            {
+                if (attempt >= MaxAttempts)
+                    return; // nobody knows
+                await Task.Delay(RetryPause * attempt, _clock);
+                continue;
+            }
+
             switch (result.Failure)
             {
                 case null:
                     _session = Timestamp.Later(_session, result.Version);
                     _seen[key] = kind == OperationKind.Put ? new(value, result.Version) : SeenState.Absent;
                     Return(operation with { Outcome = OperationOutcome.Ok, Version = result.Version, Existed = result.Existed, AnsweredBy = node.Name });
+                    if (kind == OperationKind.Put && !sent.Id.IsNone && _random.Next(6) == 0)
+                        _process.Start(() => RepeatLaterAsync(sent with { IsRepetition = true }, result.Version));
                     return;
                 case { Code: ErrorCode.VersionMismatch } mismatch:
                     _seen[key] = new(null, mismatch.CurrentVersion);
@@ -132,6 +149,31 @@ internal sealed class SimulatedClient
                     return;
             }
         }
+    }
+
+    /// <summary>An id from a clock that is right; now and then from one that is an hour ahead.</summary>
+    private WriteId NewId()
+    {
+        var now = Timestamp.FromParts((NodeClock.Beginning + _cluster.World.Elapsed).ToUnixTimeMilliseconds(), 0);
+        _lastId = _lastId with { Issued = Timestamp.Later(now, _lastId.Issued.Next) };
+        return _random.Next(50) == 0 ? _lastId with { Issued = _lastId.Issued.Add(TimeSpan.FromHours(1)) } : _lastId;
+    }
+
+    /// <summary>
+    /// Gives an attempt up, as a node does when its leader is silent. Either it arrives at once, and only its answer is missed. Or it lies in a socket for a while,
+    /// and then reaches whoever leads, perhaps after its repetition.
+    /// </summary>
+    private async Task<WriteResult?> GiveUpAsync(RangeWrite request, SimulatedRange range, SimulatedNode node, string what)
+    {
+        var isLate = _random.Next(2) == 0;
+        _process.Start(async () =>
+        {
+            if (isLate)
+                await Task.Delay(LatestRepetition * Math.Pow(_random.NextDouble(), 3), _clock);
+            await CallAsync(range, isLate ? Route(range, attempt: 2) : node, what, leader => leader.WriteAsync(request));
+        });
+        await Task.Delay(Patience * Math.Pow(_random.NextDouble(), 3), _clock);
+        return null;
     }
 
     /// <summary>A write that is sent again, under one idempotency key, until somebody says what became of it.</summary>
@@ -159,7 +201,7 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>Sends a request that was carried out again after a while, when its key may be in another range, until it is answered.</summary>
+    /// <summary>Sends a request that was carried out again after a while, when its key may be in another range or its leader has only a checkpoint, until it is answered.</summary>
     private async Task RepeatLaterAsync(RangeWrite request, Timestamp written)
     {
         WriteResult? result;
@@ -170,7 +212,7 @@ internal sealed class SimulatedClient
             result = await CallAsync(range, Route(range, attempt: 1), "repetition", leader => leader.WriteAsync(request with { Generation = descriptor.Generation }));
             LookAgain(result?.Failure);
         }
-        while (result is not { Failure: null } && !IsDone);
+        while (result is not ({ Failure: null } or { IsIdUnusable: true }) && !IsDone);
         if (result is { Failure: null } && result.Version != written)
             _cluster.World.Fail($"a request that was carried out at {written} was carried out again at {result.Version}");
     }

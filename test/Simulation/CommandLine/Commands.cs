@@ -27,7 +27,7 @@ internal static class Commands
           --seed S      runs one seed
           --trace       and says everything that happens
           --script X    only that course of events, see Script (None: only chance)
-          --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults, TransactionFaults, CoordinatorFaults and SplittingFaults
+          --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults, TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
           --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse, policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -79,7 +79,7 @@ internal static class Commands
                 return Wrong(errors);
         }
 
-        Type[] lists = isEventual ? [typeof(EventualFaults)] : [typeof(ReplicationFaults), typeof(TransactionFaults), typeof(CoordinatorFaults), typeof(SplittingFaults)];
+        Type[] lists = isEventual ? [typeof(EventualFaults)] : [typeof(ReplicationFaults), typeof(TransactionFaults), typeof(CoordinatorFaults), typeof(SplittingFaults), typeof(WriteIdFaults)];
         var list = Array.Find(lists, each => DeliberateErrors.NamesIn(each).Contains(variant));
         if (list is null && variant is not null)
             return Wrong(errors);
@@ -103,7 +103,7 @@ internal static class Commands
         {
             options = list == typeof(SplittingFaults)
                 ? options with { Splits = true }
-                : options with { Transactions = options.Transactions ?? list != typeof(ReplicationFaults) };
+                : options with { Transactions = options.Transactions ?? (list == typeof(TransactionFaults) || list == typeof(CoordinatorFaults)) };
         }
 
         return (seed, seeds) switch

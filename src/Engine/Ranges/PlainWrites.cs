@@ -1,0 +1,93 @@
+using GrainDb.Engine.Records;
+using GrainDb.Engine.State;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Ranges;
+
+/// <summary>
+/// Evaluates writes outside transactions against the newest state in the order of the log.
+/// <para>
+/// Invariants: the log has at most one record with the id of a write, and every later attempt gets the answer of that record. A repetition is logged even if it
+/// changes nothing, so that an earlier attempt that arrives later changes nothing either. An attempt is refused if its record may have been forgotten.
+/// </para>
+/// Requires the replica's gate.
+/// </summary>
+internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals, TransactionParticipant transactions)
+{
+    private readonly RangeReplica _replica = leadership.Replica;
+
+    public ValueTask<WriteResult> Evaluate(RangeWrite request)
+    {
+        var commit = _replica.Clock.Now();
+        if (!request.Id.IsNone && FindOtherAttempt(request, commit) is { } known)
+            return known;
+        var writes = request.Writes;
+        var mustLog = request is { IsRepetition: true, Id.IsNone: false } && !WriteIdFaults.UnloggedRefusal;
+        var first = default(NewestVersion);
+        var nothingToDelete = true;
+        for (var i = 0; i < writes.Length; i++)
+        {
+            var newest = proposals.FindNewest(writes[i].Key, commit);
+            if (i == 0)
+                first = newest;
+            if (!newest.Meets(writes[i].Condition))
+            {
+                var refused = new LoggedWrite(request.Id, newest.Exists ? newest.Version : Timestamp.Zero, Existed: false, IsRepetition: true, IsMismatch: true);
+                return mustLog ? Propose(refused, [], commit) : proposals.Answer(ToResult(refused), newest.IsProposed);
+            }
+
+            nothingToDelete &= writes[i].Kind == WriteKind.Delete && !newest.Exists;
+        }
+
+        var done = new LoggedWrite(request.Id, commit, first.Exists, request.IsRepetition, IsMismatch: false);
+        if (request.Idempotency is { } stamp)
+            return transactions.ProposeCommit(new(TransactionId.None, Timestamp.Zero, stamp, first.Exists), writes, commit, ToResult(done));
+
+        // Deleting a missing key changes nothing: the key is absent at this timestamp. But the answer must wait for the proposals on which it depends.
+        return !nothingToDelete ? Propose(done, writes, commit)
+            : mustLog ? Propose(done, [], commit)
+            : proposals.Answer(ToResult(done), dependsOnProposal: proposals.HasRecords);
+    }
+
+    /// <summary>Returns the answer of another attempt, or a refusal if the id cannot tell; null if no other attempt is in the log.</summary>
+    private ValueTask<WriteResult>? FindOtherAttempt(RangeWrite request, Timestamp now)
+    {
+        var (id, isRepetition) = (request.Id, request.IsRepetition);
+        if (isRepetition ? WriteIdFaults.RepeatBlindly : WriteIdFaults.LateFirstAttempt)
+            return null;
+        var memory = _replica.Transactions.Writes;
+        if (memory.Find(id, isRepetition) is { } logged)
+            return new(ToResult(logged));
+        if (proposals.FindAttempt(id, isRepetition) is { } pending)
+            return new(proposals.Repeat(pending, pending.IfCommitted));
+        if (memory.MayHaveForgotten(id, isRepetition))
+            return new(Unusable($"range {leadership.Range} no longer remembers writes of {id.Issued}"));
+
+        // Once such an id is forgotten, the ids of all other nodes would count as forgotten too.
+        if (id.Issued > now.Add(_replica.Clock.MaxOffset))
+            return new(Unusable($"the write's id of {id.Issued} is too far ahead of this node's clock"));
+        return null;
+    }
+
+    private ValueTask<WriteResult> Propose(LoggedWrite logged, KeyWrite[] writes, Timestamp commit)
+    {
+        var payload = proposals.NewPayload();
+        var hasId = !logged.Id.IsNone;
+        if (hasId)
+            logged.WriteHead(new PayloadWriter(payload));
+        RangeWriteCodec.Encode(writes, commit, payload);
+        var type = hasId ? RangeRecordType.WriteWithId : RangeRecordType.Write;
+        return proposals.Propose(type, commit, payload.WrittenSpan, writes, ToResult(logged), logged: logged) is { } proposal
+            ? new(proposal.Task)
+            : new(WriteResult.Failed(proposals.WhyRefused()));
+    }
+
+    private WriteResult ToResult(LoggedWrite write) => write.IsMismatch
+        ? new() { ServedBy = leadership.ServedBy, Failure = new NewestVersion(write.Version, Exists: !write.Version.IsZero, IsProposed: false).Mismatch() }
+        : new() { Version = write.Version, Existed = write.Existed, ServedBy = leadership.ServedBy };
+
+    private static WriteResult Unusable(string why) => new() { Failure = Failure.NotApplied(ErrorCode.InvalidRequest, why), IsIdUnusable = true };
+}
