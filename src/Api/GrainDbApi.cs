@@ -87,12 +87,7 @@ public static class GrainDbApi
         services.AddSingleton<RingApi>();
         services.AddSingleton<RangesApi>();
         services.AddSingleton<AdminApi>();
-        // Before all other configuration of Kestrel, because an endpoint takes the defaults at the time of its declaration.
-        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<KestrelServerOptions>>(new ConfigureOptions<KestrelServerOptions>(kestrel =>
-        {
-            RequestLimits.Apply(kestrel, options);
-            RejectionDocuments.Apply(kestrel);
-        })));
+        AddLimits(services, options);
         services.ConfigureHttpJsonOptions(json =>
         {
             // Do not accept numbers in strings. Otherwise every integer in the OpenAPI document would also be a string.
@@ -121,9 +116,7 @@ public static class GrainDbApi
     /// </summary>
     public static WebApplication MapGrainDbApi(this WebApplication app)
     {
-        RejectionDocuments.Subscribe(
-            app.Services.GetRequiredService<DiagnosticListener>(),
-            app.Services.GetRequiredService<ILogger<RejectionDocuments>>());
+        ExplainRejections(app.Services);
         app.UseMiddleware<SocketThreadMiddleware>();
         app.UseMiddleware<ProblemMiddleware>();
         app.UseMiddleware<KeyPathMiddleware>();
@@ -174,4 +167,16 @@ public static class GrainDbApi
         app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;
     }
+
+    /// <summary>Sets the API's limits on Kestrel, before all other configuration, because an endpoint takes the defaults at the time of its declaration.</summary>
+    internal static void AddLimits(IServiceCollection services, ApiOptions options) =>
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<KestrelServerOptions>>(new ConfigureOptions<KestrelServerOptions>(kestrel =>
+        {
+            RequestLimits.Apply(kestrel, options);
+            RejectionDocuments.Apply(kestrel);
+        })));
+
+    /// <summary>Answers requests that the Kestrel of these services refuses with problem documents.</summary>
+    internal static void ExplainRejections(IServiceProvider services) =>
+        RejectionDocuments.Subscribe(services.GetRequiredService<DiagnosticListener>(), services.GetRequiredService<ILogger<RejectionDocuments>>());
 }

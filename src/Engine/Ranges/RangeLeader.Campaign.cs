@@ -131,6 +131,9 @@ public sealed partial class RangeLeader
         return DisposeAsync();
     }
 
+    /// <summary>No quorum will answer any more. So a stop does not wait for accepted requests, and they get an unknown outcome.</summary>
+    public void SkipDrain() => _drainSkipped.TrySetResult();
+
     /// <summary>Stops: refuses new requests, waits until all accepted ones are answered, and releases the lease, so that another leader can begin at once.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -147,7 +150,7 @@ public sealed partial class RangeLeader
         if (_leadership.Log is { } log)
         {
             // Without a quorum this wait would never end. The remaining requests then get an unknown outcome.
-            await Task.WhenAny(drained, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
+            await Task.WhenAny(drained, _drainSkipped.Task, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
             log.End(new DeposedException("it stopped") { HasSuccessor = false });
         }
 

@@ -46,6 +46,7 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     private readonly TransactionParticipant _transactions;
     private readonly PlainWrites _writes;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _drainSkipped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Creates a leader that does not serve yet.</summary>
     public RangeLeader(ReplicaAcceptor acceptor, IReplicaTransport transport, RangeLeaderOptions options)

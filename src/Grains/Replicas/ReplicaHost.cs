@@ -34,6 +34,14 @@ internal sealed class ReplicaHost(
     /// <summary>The node is being stopped: it leads nothing more, and goes on as a follower until its end.</summary>
     public bool IsLeaving { get; set; }
 
+    /// <summary>The node has lost its cluster: it leads nothing more, and its leaders wait for no quorum when they stop.</summary>
+    public void LeaveAtOnce()
+    {
+        IsLeaving = true;
+        foreach (var slot in Open)
+            slot.Leader?.SkipDrain();
+    }
+
     /// <summary>The replica with this id, opened where it is idle.</summary>
     /// <param name="range">The range.</param>
     /// <param name="replica">The id that is meant; another replica of the range on this node is not touched.</param>

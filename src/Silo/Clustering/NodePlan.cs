@@ -16,6 +16,9 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
     /// <summary>Whether all nodes of the cluster are in this process.</summary>
     public bool IsEmbedded { get; init; }
 
+    /// <summary>Whether the silo replaces one that this process has lost.</summary>
+    public bool IsComeback { get; init; }
+
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
     /// <param name="options">The settings.</param>
     /// <param name="size">Of an embedded cluster; null for a single node.</param>

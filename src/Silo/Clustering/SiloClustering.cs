@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
+using Npgsql;
 using Orleans.Configuration;
 using Orleans.Runtime.MembershipService.SiloMetadata;
 
@@ -72,6 +73,7 @@ public static class SiloClustering
         });
         AddDirectory(silo);
         AddMembership(silo, plan);
+        AddComeback(silo.Services, plan);
         return silo;
     }
 
@@ -93,7 +95,8 @@ public static class SiloClustering
                 silo.UseFileMembership(directory, hasOtherProcesses: !plan.IsEmbedded);
                 break;
             case MembershipChoice.InPostgres(var connection):
-                silo.UseAdoNetClustering(options => (options.Invariant, options.DataSource) = ("Npgsql", PostgresMembership.Connect(connection)));
+                silo.Services.AddSingleton(_ => PostgresMembership.Connect(connection)); // the container closes its connections
+                silo.UseAdoNetClustering(builder => builder.Configure<NpgsqlDataSource>((options, source) => (options.Invariant, options.DataSource) = ("Npgsql", source)));
                 break;
             case MembershipChoice.InRedis(var connection):
                 silo.UseRedisClustering(options => options.ConfigurationOptions = RedisMembership.Options(connection));
@@ -105,7 +108,19 @@ public static class SiloClustering
         AddOneNodePerName(silo.Services, isProcessKnown: plan.Membership is MembershipChoice.InDirectory);
     }
 
-    /// <summary>Wraps the membership table in <see cref="OneNodePerName"/>.</summary>
+    /// <summary>Adds what a node needs to notice its loss and to join again. The nodes of an embedded cluster all begin anew, and no link lies between them.</summary>
+    private static void AddComeback(IServiceCollection services, NodePlan plan)
+    {
+        var loss = new SiloLoss();
+        services.AddSingleton(loss).AddSingleton<IFatalErrorHandler>(loss);
+        if (plan.IsEmbedded)
+            return;
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OwnDeathWatch>();
+        if (plan.IsComeback)
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => ActivatorUtilities.CreateInstance<RejoinGate>(provider, TimeProvider.System));
+    }
+
+    /// <summary>Wraps the membership table in <see cref="DetachableTable"/>, and that in <see cref="OneNodePerName"/>.</summary>
     private static void AddOneNodePerName(IServiceCollection services, bool isProcessKnown)
     {
         const string Inner = "inner";
@@ -114,9 +129,14 @@ public static class SiloClustering
         services.Add(table.ImplementationFactory is { } create
             ? new ServiceDescriptor(typeof(IMembershipTable), Inner, (provider, _) => create(provider), ServiceLifetime.Singleton)
             : new ServiceDescriptor(typeof(IMembershipTable), Inner, table.ImplementationType!, ServiceLifetime.Singleton));
+        services.AddSingleton(provider => new DetachableTable(
+            provider.GetRequiredKeyedService<IMembershipTable>(Inner),
+            provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+            () => provider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot,
+            provider.GetRequiredService<SiloLoss>()));
         services.AddSingleton<SiloCall>();
         services.AddSingleton<IMembershipTable>(provider => new OneNodePerName(
-            provider.GetRequiredKeyedService<IMembershipTable>(Inner),
+            provider.GetRequiredService<DetachableTable>(),
             isProcessKnown,
             provider.GetRequiredService<ILocalSiloDetails>(),
             provider.GetRequiredService<SiloCall>(),

@@ -27,6 +27,10 @@ public static class HealthEndpoints
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
     }
 
+    /// <summary>The answer of a probe that succeeds while no node runs; null for all other paths.</summary>
+    internal static HealthStatus? FindWithoutNode(PathString path, NodeReadiness readiness) =>
+        path == "/health/live" ? Live().Value : path == "/health/startup" && readiness.Started ? Startup(readiness).Value : null;
+
     private static Ok<HealthStatus> Live() => TypedResults.Ok(new HealthStatus("live"));
 
     private static async Task<Ok<HealthStatus>> ReadyAsync(

@@ -8,19 +8,15 @@ public sealed class NodeReadiness
     /// <summary>A node that does not answer within this time is not ready.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private readonly List<(string Name, Func<bool> IsRemoved, Func<bool, CancellationToken, Task<string?>> Ask)> _nodes = [];
+    private volatile (string Name, IServiceProvider Services)[] _nodes = [];
     private volatile bool _draining;
     private volatile bool _started;
 
     /// <summary>Whether every node has been ready once.</summary>
     public bool Started => _started;
 
-    /// <summary>Adds a node. Call this before the hosts start.</summary>
-    public void Add(string name, IServiceProvider services) =>
-        _nodes.Add((
-            name,
-            () => services.GetRequiredService<IClusterTopology>().IsRemoved,
-            (readsSuffice, cancellationToken) => services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice, cancellationToken)));
+    /// <summary>Asks these nodes from now on. Call this before their hosts start.</summary>
+    public void Watch(IEnumerable<(string Name, IServiceProvider Services)> nodes) => _nodes = [.. nodes];
 
     public void MarkStarted() => _started = true;
 
@@ -33,13 +29,15 @@ public sealed class NodeReadiness
     /// <param name="cancellationToken">The caller gave up.</param>
     public async Task<string?> AskAsync(bool readsSuffice, CancellationToken cancellationToken)
     {
+        var nodes = _nodes;
+
         // A node that was removed from a cluster in one process has left it to the others.
-        foreach (var (name, _, ask) in _nodes.Where(node => _nodes.Count == 1 || !node.IsRemoved()))
+        foreach (var (name, services) in nodes.Where(node => nodes.Length == 1 || !node.Services.GetRequiredService<IClusterTopology>().IsRemoved))
         {
             if (_draining)
                 return "shutting down";
-            if (await AskAsync(token => ask(readsSuffice, token), cancellationToken) is { } reason)
-                return _nodes.Count == 1 ? reason : $"{name}: {reason}";
+            if (await AskAsync(token => services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice, token), cancellationToken) is { } reason)
+                return nodes.Length == 1 ? reason : $"{name}: {reason}";
         }
 
         return null;

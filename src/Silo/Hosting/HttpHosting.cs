@@ -19,34 +19,29 @@ public static class HttpHosting
     private static readonly TimeSpan KeepAlive = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan HeaderPatience = TimeSpan.FromSeconds(15);
 
-    public static void AddHttp(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections)
+    /// <summary>Adds the server, which belongs to the process.</summary>
+    public static void AddHttpServer(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(connections);
         var certificate = options.TlsCertificate is { } path ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System) : null;
         builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
+        GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections));
+    }
 
+    /// <summary>Adds the services of the routes, which belong to the host of a node.</summary>
+    public static void AddHttpRoutes(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(connections);
         builder.Services.AddRouting();
-        builder.Services.AddGrainDbApi(new ApiOptions
-        {
-            MaxValueBytes = options.MaxValueBytes,
-            RequiresKeys = options.RequiresKeys,
-            HasOpenProbes = options.HasOpenProbes,
-            Stopping = connections.Closed,
-            EffectiveConfiguration = options.Values.Shown().ToDictionary(),
-        });
+        builder.Services.AddGrainDbApi(ApiOptionsOf(options, connections));
     }
 
     public static void MapHttp(this WebApplication application, ServerOptions options)
     {
-        var readiness = application.Services.GetRequiredService<NodeReadiness>();
-        application.Use((context, next) =>
-        {
-            if (readiness.IsDraining)
-                context.Response.OnStarting(EndConnection, context.Response); // else the next request could arrive while Kestrel closes the connection
-            return next(context);
-        });
         application.MapGrainDbApi(); // first, because it converts exceptions of all that follows to problem documents
         if (!options.RequiresKeys || options.AllowedHosts.Count > 0) // a foreign web page has no key
             application.UseMiddleware<HostNames>(options);
@@ -67,12 +62,14 @@ public static class HttpHosting
             application.RequirePermissions();
     }
 
-    /// <summary>Runs when the answer starts, because problem documents first clear the headers.</summary>
-    private static Task EndConnection(object response)
+    private static ApiOptions ApiOptionsOf(ServerOptions options, HttpConnections connections) => new()
     {
-        ((HttpResponse)response).Headers.Connection = "close";
-        return Task.CompletedTask;
-    }
+        MaxValueBytes = options.MaxValueBytes,
+        RequiresKeys = options.RequiresKeys,
+        HasOpenProbes = options.HasOpenProbes,
+        Stopping = connections.Closed,
+        EffectiveConfiguration = options.Values.Shown().ToDictionary(),
+    };
 
     private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpConnections connections, HttpsCertificate? certificate)
     {

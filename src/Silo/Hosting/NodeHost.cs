@@ -1,23 +1,26 @@
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Health;
 using GrainDb.Silo.Telemetry;
+using Microsoft.AspNetCore.Hosting.Server;
 using Orleans.Dashboard;
 
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Builds the hosts of this process: one with a silo and the web application, and one with a silo for each further node of an embedded cluster. They
+/// Builds the hosts of this process: one with a silo and the HTTP routes, and one with a silo for each further node of an embedded cluster. They
 /// start from empty builders, so that they bind no port and read no setting that is not named here.
 /// </summary>
-public static class NodeHost
+internal static class NodeHost
 {
     /// <summary>Time limit for a host to drain.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(10);
 
     public static WebApplication BuildWithHttp(
-        NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start, NodeReadiness readiness, HttpConnections connections)
+        NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start, NodeReadiness readiness, HttpFront front)
     {
         ArgumentNullException.ThrowIfNull(plan);
         ArgumentNullException.ThrowIfNull(options);
@@ -25,8 +28,11 @@ public static class NodeHost
         AddNode(builder, plan, options, configuration, time, start);
         builder.Services.AddSingleton(readiness);
         builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
-        builder.AddHttp(options, connections);
+        var routes = new HostRoutes(front.ServeAsync, front.StopAsync);
+        builder.Services.AddSingleton(routes).AddSingleton<IServer>(routes);
+        builder.AddHttpRoutes(options, front.Connections);
         var application = builder.Build();
+        routes.Enter(application);
         application.MapHttp(options);
         return application;
     }
@@ -50,6 +56,8 @@ public static class NodeHost
     private static void AddNode(IHostApplicationBuilder builder, NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
     {
         builder.Logging.AddProcessLogging(options, configuration, start);
+        var files = new FencedFileSystem(new MeteredFileSystem(new NativeFileSystem(), time));
+        builder.Services.AddSingleton(files).AddSingleton<IWalFileSystem>(files);
         builder.Services.AddSingleton(time);
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.Services.AddSingleton(options.Replication);
@@ -59,5 +67,6 @@ public static class NodeHost
             .AddActivityPropagation()
             .AddDashboard(dashboard => dashboard.HideTrace = true)
             .AddGrainDbNode(plan.Node, StorageFor(plan, options)));
+        builder.Services.ShareDashboardAssets();
     }
 }

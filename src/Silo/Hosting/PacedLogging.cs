@@ -17,7 +17,10 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
 
     private readonly ConcurrentDictionary<(string Category, int Event), Allowance> _allowances = new();
 
-    public ILogger CreateLogger(string categoryName) => new Logger(inner.CreateLogger(categoryName), id => _allowances.GetOrAdd((categoryName, id), _ => new Allowance(time)));
+    public LogSwitch Switch { get; init; } = new();
+
+    public ILogger CreateLogger(string categoryName) =>
+        new Logger(inner.CreateLogger(categoryName), Switch, id => _allowances.GetOrAdd((categoryName, id), _ => new Allowance(time)));
 
     public void SetScopeProvider(IExternalScopeProvider scopeProvider) => (inner as ISupportExternalScope)?.SetScopeProvider(scopeProvider);
 
@@ -29,16 +32,16 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
         inner.Dispose();
     }
 
-    private sealed class Logger(ILogger inner, Func<int, Allowance> allowanceOf) : ILogger
+    private sealed class Logger(ILogger inner, LogSwitch logSwitch, Func<int, Allowance> allowanceOf) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
+        public bool IsEnabled(LogLevel logLevel) => logSwitch.Admits(logLevel) && inner.IsEnabled(logLevel);
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (!inner.IsEnabled(logLevel))
+            if (!IsEnabled(logLevel))
                 return;
             var allowance = allowanceOf(eventId.Id);
             if (allowance.TryTake())

@@ -35,7 +35,9 @@ public static class ProcessLogging
                     (true, true, "yyyy-MM-ddTHH:mm:ss.fffZ ", LoggerColorBehavior.Disabled));
         logging.ClearProviders();
         logging.Services.AddSingleton<ConsoleLoggerProvider>();
-        logging.Services.AddSingleton<ILoggerProvider>(services => new PacedLogging(new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()), TimeProvider.System));
+        logging.Services.AddSingleton<LogSwitch>();
+        logging.Services.AddSingleton<ILoggerProvider>(services =>
+            new PacedLogging(new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()), TimeProvider.System) { Switch = services.GetRequiredService<LogSwitch>() });
         logging.Services.Configure<ConsoleLoggerOptions>(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
     }
 }

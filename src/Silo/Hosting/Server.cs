@@ -1,10 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using GrainDb.Engine.Wal;
-using GrainDb.Interfaces.Access;
-using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Nodes;
-using GrainDb.Silo.Access;
+using GrainDb.Grains.Hosting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
@@ -14,7 +10,7 @@ using GrainDb.Silo.Telemetry;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Starts, runs and stops the nodes of this process.</summary>
+/// <summary>Starts, runs and stops the nodes of this process. If one is lost, it gives their hosts up and builds new ones.</summary>
 public sealed class Server : IAsyncDisposable
 {
     /// <summary>Time limit from the signal to the end of the process. The documentation promises 15 s.</summary>
@@ -30,21 +26,21 @@ public sealed class Server : IAsyncDisposable
 
     private readonly ServerOptions _options;
     private readonly IConfiguration _configuration;
-    private readonly TextWriter _output;
     private readonly TextWriter _errors;
-    private readonly NodeReadiness _readiness = new();
     private readonly TimeProvider _time;
-    private readonly HttpConnections _connections;
+    private readonly ReadyLines _readyLines;
+    private readonly NodeReadiness _readiness = new();
     private readonly StartPhase _start = new();
-    private readonly List<(string Name, IHost Host)> _hosts = [];
     private readonly Stopwatch _stopping = new();
     private FileLock? _dataLock;
     private EmbeddedSize? _size;
-    private SurplusNodes? _surplus;
-    private bool _abandoned;
+    private HttpFront? _front;
 
-    /// <summary>Whether any node has been ready. Before that there are no clients, so there is nothing to drain.</summary>
-    private volatile bool _hasBeenReady;
+    /// <summary>The current hosts; null between two groups.</summary>
+    private NodeGroup? _group;
+
+    /// <summary>Whether hosts are left that have not stopped.</summary>
+    private bool _abandoned;
 
     /// <param name="options">The settings.</param>
     /// <param name="configuration">Has the section <c>Logging</c>, and the variables of OpenTelemetry.</param>
@@ -55,11 +51,13 @@ public sealed class Server : IAsyncDisposable
     {
         _options = options;
         _configuration = configuration;
-        _output = output;
         _errors = errors;
         _time = time;
-        _connections = new HttpConnections(time);
+        _readyLines = new ReadyLines(options, output, errors, time);
     }
+
+    /// <summary>The nodes with their current hosts.</summary>
+    internal IReadOnlyList<RunningNode> Nodes => _group?.Nodes ?? [];
 
     /// <summary>Serves until <paramref name="shutdown"/> or a failure. Returns the exit code.</summary>
     /// <exception cref="StartRefusedException">The server cannot start with these settings.</exception>
@@ -77,100 +75,138 @@ public sealed class Server : IAsyncDisposable
             await _errors.WriteLineAsync($"graindb: WARNING: API keys and data cross the network unencrypted; use https:// with {Settings.TlsCertificate.Option}");
         if (CollectorSettings.Read(_configuration, _options.OtlpEndpoint).Problem is { } problem)
             await _errors.WriteLineAsync($"graindb: WARNING: {problem}");
-        foreach (var plan in NodePlan.For(_options, _size))
-        {
-            var host = _hosts.Count == 0
-                ? NodeHost.BuildWithHttp(plan, _options, _configuration, _time, _start, _readiness, _connections)
-                : NodeHost.Build(plan, _options, _configuration, _time, _start);
-
-            if (_surplus is not null && _hosts.Count == _size!.Wanted)
-            {
-                _surplus.Add(plan.Node.Name, host);
-                continue;
-            }
-
-            _hosts.Add((plan.Node.Name, host));
-            _readiness.Add(plan.Node.Name, host.Services);
-            host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(shutdown.Request);
-        }
-
+        var plans = NodePlan.For(_options, _size);
+        _front = new HttpFront(_options, _configuration, _time, _start, _readiness);
         using var stopping = shutdown.Token.Register(_stopping.Start);
-        if (!await StartAsync(shutdown.Token))
-            return ExitCode.Success;
-        try
-        {
-            await AnnounceAsync(shutdown.Token);
-            if (_size is { WantedAgainFrom: { } first })
-                await ActivateAsync(first, _size.Wanted ?? _size.Nodes, shutdown.Token);
-            if (_surplus is not null)
-                await _surplus.RemoveAsync(_hosts[0].Host.Services.GetRequiredService<IClusterTopology>(), shutdown.Token);
-            await Task.Delay(Timeout.Infinite, shutdown.Token);
-        }
-        catch (OperationCanceledException) when (shutdown.Token.IsCancellationRequested)
-        {
-            // The process was asked to stop, perhaps during its start.
-        }
-        catch (StartRefusedException)
-        {
-            await StopAsync(byOperator: false);
-            throw;
-        }
-
-        return await StopAsync(shutdown.ByOperator);
+        return await ServeAsync(plans, _front, shutdown);
     }
 
     /// <summary>Does not dispose hosts that have not stopped, because disposing services in use would crash the process. They end with the process.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (!_abandoned)
-        {
-            foreach (var (_, host) in AllHosts)
-                await ((IAsyncDisposable)host).DisposeAsync();
-            _connections.Dispose();
-        }
-
+        if (!_abandoned && _group is not null)
+            await _group.DisposeAsync();
+        if (!_abandoned && _front is not null)
+            await _front.DisposeAsync();
         _dataLock?.Dispose();
     }
 
-    /// <summary>
-    /// Starts all hosts together. Never cancels a start, because a silo that is cancelled between two stages can neither run nor stop in order. Returns
-    /// false if the process was asked to stop and the start did not finish in time. The process can then simply end, because no node has been ready.
-    /// </summary>
-    private async Task<bool> StartAsync(CancellationToken shutdown)
+    /// <summary>Runs one group of hosts after the other, until the process is asked to stop.</summary>
+    private async Task<int> ServeAsync(IReadOnlyList<NodePlan> plans, HttpFront front, ShutdownSignal shutdown)
     {
-        var starting = StartAllAsync();
-        try
+        using var comebacks = new Comebacks(front.Logs.CreateLogger<Comebacks>());
+        while (true)
         {
-            await starting.WaitAsync(shutdown);
-            return true;
-        }
-        catch (OperationCanceledException) when (shutdown.IsCancellationRequested && !starting.IsCompleted)
-        {
-            _readiness.MarkDraining();
-            try
-            {
-                await starting.WaitAsync(LateStartTime, CancellationToken.None);
-                return true;
-            }
-            catch (TimeoutException)
-            {
-                await _connections.DrainAsync(); // the first node may already serve HTTP
-                await _errors.WriteLineAsync("graindb: stopped before it had started: "
-                    + $"the start did not finish within {LateStartTime.TotalSeconds} s after the signal");
-                _abandoned = true;
-                return false;
-            }
+            var start = comebacks.IsAway ? new StartPhase() : _start;
+            var group = _group = Build(plans, front, start, comebacks.IsAway, shutdown);
+            var starting = StartAsync(group, start);
+            var failure = await RunAsync(group, starting, comebacks, shutdown.Token);
+            if (failure is null && !group.Lost.IsCompleted && (starting.IsCompleted || !comebacks.IsAway))
+                return await WaitForLateStartAsync(starting) ? await StopAsync(group.StopAsync, shutdown.ByOperator) : ExitCode.Success;
+            if (shutdown.Token.IsCancellationRequested)
+                return await StopAsync(() => Task.WhenAll(group.GiveUpAsync(), front.StopAsync(CancellationToken.None)), shutdown.ByOperator);
+
+            var (node, reason) = failure is null ? await group.Lost : (group.Nodes[0].Name, failure);
+            var pause = comebacks.NoteLost(node, reason);
+            if (!await GiveUpAsync(group, node, reason))
+                return ExitCode.Failed;
+            await Task.Delay(pause, shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (shutdown.Token.IsCancellationRequested)
+                return await StopAsync(() => front.StopAsync(CancellationToken.None), shutdown.ByOperator);
+            if (_options is EmbeddedOptions embedded)
+                plans = NodePlan.For(_options, _size = EmbeddedSize.Prepare(embedded)); // nodes may have been removed meanwhile
         }
     }
 
-    /// <summary>Fails as soon as one host fails, because the others may wait for it.</summary>
-    private async Task StartAllAsync()
+    private NodeGroup Build(IReadOnlyList<NodePlan> plans, HttpFront front, StartPhase start, bool isComeback, ShutdownSignal shutdown)
     {
+        var nodes = plans.Select(plan => plan with { IsComeback = isComeback }).Select((plan, index) => new RunningNode(
+            plan.Node.Name,
+            index == 0 ? NodeHost.BuildWithHttp(plan, _options, _configuration, _time, start, _readiness, front) : NodeHost.Build(plan, _options, _configuration, _time, start)));
+        var group = new NodeGroup([.. nodes], _size, _options is EmbeddedOptions embedded && _size!.Wanted is not null ? new SurplusNodes(embedded, _errors, _time) : null);
+        _readiness.Watch(group.Nodes.Select(node => (node.Name, node.Services)));
+        foreach (var node in group.Nodes)
+        {
+            node.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() =>
+            {
+                if (!node.IsGivenUp)
+                    shutdown.Request();
+            });
+        }
+
+        return group;
+    }
+
+    private static async Task StartAsync(NodeGroup group, StartPhase start)
+    {
+        await group.StartAsync();
+        start.End();
+    }
+
+    /// <summary>Returns when a node is lost, the process is asked to stop, or an attempt to come back fails.</summary>
+    /// <returns>Why the attempt failed; otherwise null.</returns>
+    private async Task<string?> RunAsync(NodeGroup group, Task starting, Comebacks comebacks, CancellationToken shutdown)
+    {
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
+        var working = WorkAsync(over.Token);
+        if (await Task.WhenAny(working, group.Lost) != working)
+            await over.CancelAsync();
         try
         {
-            await foreach (var started in Task.WhenEach(AllHosts.Select(node => node.Host.StartAsync(CancellationToken.None))))
-                await started;
+            await working;
+        }
+        catch (OperationCanceledException) when (over.IsCancellationRequested)
+        {
+            // The caller finds out why.
+        }
+        catch (Exception exception) when (starting.IsFaulted && comebacks.IsAway && exception is not (StartRefusedException or NodeStartException))
+        {
+            return StartFailure.Explain(exception) ?? exception.ToString().ReplaceLineEndings(" ");
+        }
+        catch (StartRefusedException) when (starting.IsCompletedSuccessfully)
+        {
+            await StopAsync(group.StopAsync, byOperator: false);
+            throw;
+        }
+        catch
+        {
+            _abandoned = true;
+            throw;
+        }
+
+        return null;
+
+        async Task WorkAsync(CancellationToken cancellationToken)
+        {
+            await starting.WaitAsync(cancellationToken);
             _start.End();
+            await _readyLines.AnnounceAsync(group.Nodes, cancellationToken);
+            _readiness.MarkStarted();
+            comebacks.NoteReady();
+            await group.ResizeAsync(_options.DataDirectory, _errors, cancellationToken);
+            await Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Lets a first start finish although the process was asked to stop, so that the silos can stop in order. Returns false if it did not finish in time.
+    /// The process can then simply end, because no node has been ready.
+    /// </summary>
+    private async Task<bool> WaitForLateStartAsync(Task starting)
+    {
+        _readiness.MarkDraining();
+        try
+        {
+            await starting.WaitAsync(LateStartTime, CancellationToken.None);
+            return true;
+        }
+        catch (TimeoutException) when (!starting.IsCompleted)
+        {
+            await _front!.Connections.DrainAsync(); // the first node may already serve HTTP
+            await _errors.WriteLineAsync("graindb: stopped before it had started: "
+                + $"the start did not finish within {LateStartTime.TotalSeconds} s after the signal");
+            _abandoned = true;
+            return false;
         }
         catch
         {
@@ -179,7 +215,24 @@ public sealed class Server : IAsyncDisposable
         }
     }
 
-    private IEnumerable<(string Name, IHost Host)> AllHosts => _hosts.Concat(_surplus?.Running ?? []);
+    /// <summary>Returns false if the hosts did not come to rest. New ones must not open their files then, so the process ends.</summary>
+    private async Task<bool> GiveUpAsync(NodeGroup group, string node, string reason)
+    {
+        try
+        {
+            await group.GiveUpAsync();
+        }
+        catch (TimeoutException exception)
+        {
+            _abandoned = true;
+            await _errors.WriteLineAsync($"graindb: node {node} ends because {reason}, and {exception.Message}; start it again");
+            return false;
+        }
+
+        _group = null;
+        Task.Run(() => group.DisposeAsync().AsTask()).Ignore(); // it waits for running requests, and for the collector of metrics
+        return true;
+    }
 
     private void Prepare()
     {
@@ -192,8 +245,6 @@ public sealed class Server : IAsyncDisposable
             case EmbeddedOptions embedded:
                 _dataLock = DataDirectories.LockEmbedded(embedded);
                 _size = EmbeddedSize.Prepare(embedded);
-                if (_size.Wanted is not null)
-                    _surplus = new SurplusNodes(embedded, _errors, _time);
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
                 if (Directory.Exists(membership))
                     Directory.Delete(membership, recursive: true); // no node uses it, because this process has the lock
@@ -209,82 +260,19 @@ public sealed class Server : IAsyncDisposable
         }
     }
 
-    /// <summary>Nodes that an earlier, smaller <c>--nodes</c> told to leave take their share again.</summary>
-    private async Task ActivateAsync(int first, int last, CancellationToken cancellationToken)
-    {
-        var topology = _hosts[0].Host.Services.GetRequiredService<IClusterTopology>();
-        try
-        {
-            var removed = new List<string>();
-            foreach (var (name, host) in _hosts.Take(last).Skip(first - 1))
-            {
-                if (host.Services.GetRequiredService<IClusterTopology>().IsRemoved)
-                    removed.Add(name);
-                else
-                    await topology.ActivateAsync(name, cancellationToken);
-            }
-
-            if (removed.Count > 0)
-            {
-                // An earlier process was killed between the end of the removal and its note of it.
-                EmbeddedSize.NoteRemoved(_options.DataDirectory, removed);
-                await _errors.WriteLineAsync($"graindb: WARNING: no longer in the cluster: {string.Join(", ", removed)}. Start graindb again, and it begins anew");
-            }
-
-            EmbeddedSize.KeepAll(_options.DataDirectory);
-        }
-        catch (GrainDbException exception)
-        {
-            await _errors.WriteLineAsync($"graindb: WARNING: not all nodes take ranges; the next start tries again: {exception.Message}");
-        }
-    }
-
-    /// <summary>Prints a line for each node when it becomes ready. The log says why a node is not ready yet.</summary>
-    private async Task AnnounceAsync(CancellationToken cancellationToken)
-    {
-        if (_options.RequiresKeys || _options.NewAdminKey is not null)
-            await ProvideAdminKeyAsync(cancellationToken);
-        await Task.WhenAll(_hosts.Select(node => AnnounceAsync(node.Name, node.Host, cancellationToken)));
-        _readiness.MarkStarted();
-    }
-
-    /// <summary>Runs before the ready lines, so that a script that waits for them finds the file.</summary>
-    private async Task ProvideAdminKeyAsync(CancellationToken cancellationToken)
-    {
-        var (node, host) = _hosts[0];
-        await host.Services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
-        var file = new AdminKeyFile(
-            host.Services.GetRequiredService<IApiKeyStore>(), host.Services.GetRequiredService<IAuditLog>(), node, new NativeFileSystem().SyncDirectory, _time);
-        var directory = _options is EmbeddedOptions ? _options.DataDirectory : Path.Combine(_options.DataDirectory, node); // nodes can share a data directory
-        if (_options.NewAdminKey is { } path)
-            await _errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");
-        if (_options.RequiresKeys)
-            await _errors.WriteLineAsync($"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}");
-    }
-
-    private async Task AnnounceAsync(string node, IHost host, CancellationToken cancellationToken)
-    {
-        await host.Services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
-        if (host.Services.GetRequiredService<IClusterTopology>().IsRemoved)
-            return;
-        _hasBeenReady = true;
-        await _output.WriteLineAsync($"graindb ready node={node} http={_options.Http.Url}");
-        await _output.FlushAsync(cancellationToken);
-    }
-
     /// <summary>Stops HTTP connections first, then the web application and all silos together.</summary>
-    private async Task<int> StopAsync(bool byOperator)
+    private async Task<int> StopAsync(Func<Task> stopHosts, bool byOperator)
     {
         _readiness.MarkDraining();
         try
         {
             await Task.Delay(LeaveTime);
-            await _connections.DrainAsync();
+            await _front!.Connections.DrainAsync();
             var left = StopTime - _stopping.Elapsed; // can be negative if the process got no processor time
-            await Task.WhenAll(AllHosts.Select(node => node.Host.StopAsync())).WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+            await stopHosts().WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero);
             return byOperator ? ExitCode.Success : ExitCode.Failed;
         }
-        catch (TimeoutException) when (byOperator && !_hasBeenReady)
+        catch (TimeoutException) when (byOperator && !_readyLines.HasAny)
         {
             _abandoned = true;
             await _errors.WriteLineAsync("graindb: stopped before it was ready");

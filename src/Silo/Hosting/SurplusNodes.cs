@@ -13,29 +13,29 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
 
-    private readonly Stack<(string Name, IHost Host)> _hosts = new();
+    private readonly Stack<RunningNode> _hosts = new();
 
     /// <summary>Those that still run.</summary>
-    public IReadOnlyCollection<(string Name, IHost Host)> Running => _hosts;
+    public IReadOnlyCollection<RunningNode> Running => _hosts;
 
-    public void Add(string name, IHost host) => _hosts.Push((name, host));
+    public void Add(RunningNode node) => _hosts.Push(node);
 
     /// <summary>Removes them all.</summary>
     /// <param name="topology">Of a node that stays.</param>
-    /// <param name="stopping">The process stops.</param>
+    /// <param name="stopping">The process stops, or gives its hosts up.</param>
     public async Task RemoveAsync(IClusterTopology topology, CancellationToken stopping)
     {
         try
         {
             while (_hosts.TryPeek(out var node))
             {
-                await node.Host.Services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(stopping); // else it could register after it was told to leave
+                await node.View.WaitUntilReadyAsync(stopping); // else it could register after it was told to leave
                 await LeaveAsync(topology, node.Name, stopping);
                 stopping.ThrowIfCancellationRequested();
                 EmbeddedSize.NoteRemoved(options.DataDirectory, [node.Name]);
-                await node.Host.StopAsync(CancellationToken.None);
+                await node.StopAsync();
                 _hosts.Pop();
-                await ((IAsyncDisposable)node.Host).DisposeAsync();
+                await node.DisposeAsync();
                 EmbeddedSize.DeleteRemoved(options.DataDirectory);
                 await errors.WriteLineAsync($"graindb: {node.Name} gave its ranges away and is removed");
             }

@@ -91,7 +91,7 @@ internal sealed class Audit(FaultCluster cluster, History history)
             catch (Exception exception) when (NoAnswer.Is(exception, cancellationToken) && waited.Elapsed < Hanging.Limit)
             {
                 answer?.Dispose();
-                await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
+                cluster.RequireAllRunning();
             }
 
             await Task.Delay(100, cancellationToken); // between two questions to another process

@@ -58,8 +58,11 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Standard error of all its processes so far.</summary>
     public string Log => string.Concat([.. _earlierLogs, _process?.Errors ?? ""]);
 
-    /// <summary>Whether its process ended because the others had declared it dead.</summary>
-    public bool WasDeclaredDead => _process is { HasExited: true } process && process.Errors.Contains("I have been told I am dead", StringComparison.Ordinal);
+    /// <summary>Standard output of its current process.</summary>
+    public string Output => Process.Output;
+
+    /// <summary>How often its current process said that it is back after it was declared dead.</summary>
+    public int Comebacks => Process.Errors.AsSpan().Count("it was away because it was declared dead");
 
     private GrainDbProcess Process => _process ?? throw new InvalidOperationException($"{Name} was never started");
 

@@ -26,7 +26,6 @@ internal sealed class FaultCluster : IAsyncDisposable
     private readonly string _bootstrap;
     private readonly List<ClusterNode> _gone = [];
     private readonly HttpClient _polling = new() { Timeout = QuestionPatience };
-    private readonly SemaphoreSlim _restarting = new(1);
     private IReadOnlyList<ClusterNode> _nodes;
 
     private FaultCluster(int nodes, INodeNetwork network)
@@ -155,10 +154,8 @@ internal sealed class FaultCluster : IAsyncDisposable
         var whole = new HashSet<long>();
         while (true)
         {
-            if (Nodes.Any(node => !node.IsRunning))
-                whole.Clear();
-            await StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
-            var ranges = await LookAsync(Nodes.First(node => node.IsRunning), cancellationToken);
+            RequireAllRunning();
+            var ranges = await LookAsync(Nodes[0], cancellationToken);
             whole.UnionWith((ranges ?? []).Where(range => range.IsWhole(ReplicationFactor)).Select(range => range.Id));
             var missing = ranges is null ? "no answer" : string.Join("; ", ranges.Where(range => !whole.Contains(range.Id)).Select(range => range.ToString()));
             if (missing.Length == 0)
@@ -209,28 +206,11 @@ internal sealed class FaultCluster : IAsyncDisposable
         return false;
     }
 
-    /// <summary>
-    /// A node that the others declared dead while it was silent ends itself as soon as it learns of that, perhaps after it was reachable again. It
-    /// is started again, as any supervisor would; a node that ended for another reason is not.
-    /// </summary>
-    public async Task StartAgainWhoWasDeclaredDeadAsync(CancellationToken cancellationToken)
+    /// <summary>No node ends by itself, not even one that was declared dead.</summary>
+    public void RequireAllRunning()
     {
-        await _restarting.WaitAsync(cancellationToken);
-        try
-        {
-            foreach (var node in Nodes.Where(node => !node.IsRunning))
-            {
-                await node.EndsAsync(cancellationToken); // its last lines say why, and may still be in the pipe
-                if (!node.WasDeclaredDead)
-                    throw new InvalidOperationException($"{node.Name} ended by itself");
-                Report.Say($"{node.Name} was declared dead, had ended itself and is started again");
-                node.Start();
-            }
-        }
-        finally
-        {
-            _restarting.Release();
-        }
+        if (Nodes.FirstOrDefault(node => !node.IsRunning) is { } ended)
+            throw new InvalidOperationException($"{ended.Name} ended by itself");
     }
 
     public async ValueTask DisposeAsync()
@@ -240,7 +220,6 @@ internal sealed class FaultCluster : IAsyncDisposable
         await _network.DisposeAsync();
         Http.Dispose();
         _polling.Dispose();
-        _restarting.Dispose();
         _directory.Delete(recursive: true);
     }
 

@@ -19,7 +19,7 @@ internal static class Partitions
         var waited = Stopwatch.StartNew();
         while (true)
         {
-            await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
+            cluster.RequireAllRunning();
             var answer = await calls.SendAsync(HttpMethod.Get, cluster.Nodes[0], $"ranges?keyspace={keyspace}");
             if (answer.IsDone && BytesOf(answer, keys) is { } bytes)
                 return bytes;

@@ -99,7 +99,7 @@ public sealed class CutNetworkTests
         await run.FinishAsync();
     }
 
-    private static NamespaceNetwork NewNetwork()
+    internal static NamespaceNetwork NewNetwork()
     {
         var reason = NamespaceNetwork.WhyNot();
         Assert.SkipWhen(reason is not null, reason ?? "");

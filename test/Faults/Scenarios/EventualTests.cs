@@ -21,7 +21,7 @@ public sealed class EventualTests
     private const int Parallel = 16;
     private const int Shown = 10;
 
-    /// <summary>A node that is cut off may be declared dead after some seconds, and ends then. A busy machine must have written all keys before.</summary>
+    /// <summary>A node that is cut off may be declared dead after some seconds, and serves nothing from then on. A busy machine must have written all keys before.</summary>
     private static readonly int Keys = Promised.IsMeasured ? 1000 : 100;
 
     private static readonly TimeSpan Load = TimeSpan.FromSeconds(2);
@@ -152,7 +152,7 @@ public sealed class EventualTests
         var left = cluster.Nodes.SelectMany(_ => paths, (node, path) => (Node: node, Path: path)).ToList();
         while (true)
         {
-            await cluster.StartAgainWhoWasDeclaredDeadAsync(cancellationToken);
+            cluster.RequireAllRunning();
             var wrong = new ConcurrentQueue<((ClusterNode Node, string Path) Key, EventualAnswer Answer)>();
             await ForEachAsync(left, async key =>
             {

@@ -77,13 +77,13 @@ internal sealed class FaultRun : IAsyncDisposable
     public Task LoadAsync(TimeSpan time) => Task.Delay(time, _cancellationToken);
 
     /// <summary>Waits until every range takes writes after a fault; says when. What is promised leaves out the time that the machine stood still.</summary>
-    public async Task WritesAgainAsync(string what, TimeSpan fault, IReadOnlyList<ClusterNode> through)
+    public async Task WritesAgainAsync(string what, TimeSpan fault, IReadOnlyList<ClusterNode> through, TimeSpan? within = null)
     {
         var again = await new WriteProbe(through, History).MeasureAsync(fault, Hanging.Limit, _cancellationToken);
         Assert.True(again is not null, $"{what}: after {Hanging.Limit.TotalSeconds} s some range still takes no writes");
         var stalled = _stalls.Between(fault, fault + again.Value);
         Report.Say($"{what}: writes again after {again.Value.TotalMilliseconds:0} ms{AndStalled(stalled)}");
-        Promised.Within(WritesAgainWithin + stalled, again.Value, $"{what}: writing again");
+        Promised.Within((within ?? WritesAgainWithin) + stalled, again.Value, $"{what}: writing again");
     }
 
     /// <summary>Waits until all nodes run, and all replicas of all ranges are there and up to date; says when.</summary>
@@ -120,6 +120,8 @@ internal sealed class FaultRun : IAsyncDisposable
 
     /// <summary>How long the machine stood still since then.</summary>
     public TimeSpan StalledSince(TimeSpan from) => _stalls.Between(from, History.Now);
+
+    public TimeSpan StalledBetween(TimeSpan from, TimeSpan to) => _stalls.Between(from, to);
 
     /// <summary>Acknowledged operations per second of a window, without the time that the machine stood still.</summary>
     public double Rate(TimeSpan from, TimeSpan to) => Rate(from, to, _ => true);

@@ -39,31 +39,6 @@ public sealed class PausedNodesTests
         await run.FinishAsync();
     }
 
-    [LongFact]
-    public async Task A_node_that_was_declared_dead_while_it_hung_ends_itself_and_comes_back()
-    {
-        var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(Patient, new LoopbackNetwork(), null, cancellationToken);
-        foreach (var _ in run.Rounds(few: 1))
-        {
-            var victim = await run.Cluster.LeaderAsync(cancellationToken);
-            var fault = run.History.Now;
-            victim.Pause();
-            await run.WritesAgainAsync($"{victim.Name} hangs", fault, run.Cluster.Others(victim));
-            var isBuried = await run.Cluster.SeesDeadAsync(victim, cancellationToken);
-            Report.Say($"{victim.Name} declared dead after {(run.History.Now - fault).TotalMilliseconds:0} ms");
-            victim.Resume();
-            Assert.True(isBuried, $"{victim.Name} hangs and was not declared dead within {Hanging.Limit.TotalSeconds} s");
-            await victim.EndsAsync(cancellationToken);
-            Assert.True(victim.WasDeclaredDead, $"{victim.Name} ended for another reason");
-            victim.Start();
-            await victim.ReadyAsync(cancellationToken);
-            await run.WholeAgainAsync($"{victim.Name} was declared dead, and is back");
-        }
-
-        await run.FinishAsync();
-    }
-
     private static async Task PauseAsync(FaultRun run, ClusterNode victim, string what, CancellationToken cancellationToken)
     {
         var fault = run.History.Now;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using GrainDb.Silo.Clustering.Servers;
@@ -43,29 +44,31 @@ public sealed class MembershipServerTests : IDisposable
     {
         using var client = new HttpClient { Timeout = Hanging.Limit };
         client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
-        await RunAsync(async port =>
+        await RunAsync(async (port, _) =>
         {
             using var request = new HttpRequestMessage(HttpMethod.Put, $"http://127.0.0.1:{port}/v1/kv/default/greeting") { Content = new StringContent("hello") };
             request.Headers.Add("Idempotency-Key", "greeting"); // so the node finds out the outcome when the leader changes
             using var written = await client.SendAsync(request, Cancelled);
             Assert.True(written.IsSuccessStatusCode, $"{written.StatusCode}");
         });
-        await RunAsync(async port =>
+        await RunAsync(async (port, first) =>
         {
             Assert.Equal("hello", await client.GetStringAsync(new Uri($"http://127.0.0.1:{port}/v1/kv/default/greeting"), Cancelled));
             await using var second = Start(membership, 0, disk: "disk2");
             Assert.Equal(2, await second.ExitAsync(Cancelled));
             Assert.Contains($"on host {Dns.GetHostName()} is already running; each node needs a name of its own (--node)\n", second.Errors, StringComparison.Ordinal);
+            if (Nodes > 1)
+                await HangsAndComesBackAsync(first, $"http://127.0.0.1:{port}/v1/nodes");
         });
 
-        async Task RunAsync(Func<int, Task> use)
+        async Task RunAsync(Func<int, GrainDbProcess, Task> use)
         {
             var ports = Enumerable.Range(0, Nodes).Select(_ => TestPorts.Take()).ToArray();
             List<GrainDbProcess> nodes = [.. ports.Select((port, index) => Start(membership, port, index + 1))];
             try
             {
                 await Task.WhenAll(nodes.Select((node, index) => node.AnswersAsync($"http://127.0.0.1:{ports[index]}/health/ready", HttpStatusCode.OK, Cancelled)));
-                await use(ports[^1]);
+                await use(ports[^1], nodes[0]);
             }
             finally
             {
@@ -73,6 +76,27 @@ public sealed class MembershipServerTests : IDisposable
                 foreach (var node in nodes)
                     await node.DisposeAsync();
             }
+        }
+    }
+
+    private static async Task HangsAndComesBackAsync(GrainDbProcess node, string nodesAtAnother)
+    {
+        using var client = new HttpClient { Timeout = Hanging.Limit };
+        node.Pause();
+        await UntilShownAsync(nodes => nodes.Contains("\"live\":false", StringComparison.Ordinal));
+        node.Resume();
+        await UntilShownAsync(nodes => !nodes.Contains("\"live\":false", StringComparison.Ordinal) && node.Errors.Contains("Node node1 is back", StringComparison.Ordinal));
+
+        async Task UntilShownAsync(Func<string, bool> isShown)
+        {
+            for (var waited = Stopwatch.StartNew(); waited.Elapsed < Hanging.Limit; await Task.Delay(50, Cancelled)) // between two questions to another process
+            {
+                using var answer = await client.GetAsync(new Uri(nodesAtAnother), Cancelled);
+                if (answer.IsSuccessStatusCode && isShown(await answer.Content.ReadAsStringAsync(Cancelled)))
+                    return;
+            }
+
+            Assert.Fail(node.Errors);
         }
     }
 

@@ -1,0 +1,65 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+
+namespace GrainDb.Silo.Hosting;
+
+/// <summary>Logs and counts the times that the nodes of this process were away, and paces the attempts to come back.</summary>
+internal sealed partial class Comebacks : IDisposable
+{
+    /// <summary>Attempts that follow each other without a pause. Orleans numbers silos by the second, so more must not run ahead of the clock.</summary>
+    private const int QuickAttempts = 2;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly ILogger<Comebacks> _logger;
+    private readonly Meter _meter = new("GrainDb");
+    private readonly Stopwatch _away = new();
+    private (string Node, string Reason)? _cause;
+    private int _attempts;
+    private long _count;
+
+    public Comebacks(ILogger<Comebacks> logger)
+    {
+        _logger = logger;
+        _meter.CreateObservableCounter("graindb.node.comebacks", () => Volatile.Read(ref _count), "{comeback}", "Times that this process joined its cluster again by itself.");
+    }
+
+    /// <summary>Whether a node was lost and is not ready again yet.</summary>
+    public bool IsAway => _cause is not null;
+
+    /// <summary>Notes the loss of a node, or the failure of an attempt to come back.</summary>
+    /// <returns>The pause before the next attempt.</returns>
+    public TimeSpan NoteLost(string node, string reason)
+    {
+        if (IsAway)
+        {
+            LogAttemptFailed(node, reason);
+            return ++_attempts > QuickAttempts ? Pause : TimeSpan.Zero;
+        }
+
+        (_cause, _attempts) = ((node, reason), 1);
+        _away.Restart();
+        LogLost(node, reason);
+        return TimeSpan.Zero;
+    }
+
+    public void NoteReady()
+    {
+        if (_cause is not var (node, reason))
+            return;
+        _cause = null;
+        Interlocked.Increment(ref _count);
+        LogBack(node, _away.ElapsedMilliseconds, reason);
+    }
+
+    public void Dispose() => _meter.Dispose();
+
+    [LoggerMessage(EventId = 9200, Level = LogLevel.Warning, Message = "Node {Node} is back after {Milliseconds} ms; it was away because {Reason}")]
+    private partial void LogBack(string node, long milliseconds, string reason);
+
+    [LoggerMessage(EventId = 9202, Level = LogLevel.Warning, Message = "Node {Node} could not join again, and makes another attempt: {Reason}")]
+    private partial void LogAttemptFailed(string node, string reason);
+
+    [LoggerMessage(EventId = 9203, Level = LogLevel.Information, Message = "Node {Node} stops its silo and joins again, because {Reason}")]
+    private partial void LogLost(string node, string reason);
+}

@@ -1,0 +1,87 @@
+using GrainDb.Api;
+using GrainDb.Api.Errors;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Health;
+using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
+
+namespace GrainDb.Silo.Hosting;
+
+/// <summary>
+/// The HTTP server of the process. It outlives the hosts of the nodes, so its port and connections stay open while a node comes back. It passes each request
+/// to the routes of the current host, and answers by itself while there is none.
+/// </summary>
+internal sealed class HttpFront : IAsyncDisposable
+{
+    /// <summary>Names no reason, because without a node no API key can be checked.</summary>
+    private static readonly Failure Away = Failure.NotApplied(ErrorCode.Unavailable, "This node is joining its cluster again. Try again or use another node.");
+
+    private readonly WebApplication _application;
+    private readonly NodeReadiness _readiness;
+    private readonly bool _hasOpenProbes;
+    private volatile HostRoutes? _routes;
+    private bool _hasStarted;
+
+    public HttpFront(ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start, NodeReadiness readiness)
+    {
+        _readiness = readiness;
+        _hasOpenProbes = options.HasOpenProbes || !options.RequiresKeys;
+        Connections = new HttpConnections(time);
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        builder.Logging.AddProcessLogging(options, configuration, start);
+        builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
+        builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = NodeHost.DrainTime);
+        builder.AddHttpServer(options, Connections);
+        _application = builder.Build();
+        GrainDbApi.ExplainRejections(_application.Services);
+        _application.Run(HandleAsync);
+    }
+
+    public HttpConnections Connections { get; }
+
+    /// <summary>The log of the process, which outlives those of the hosts.</summary>
+    public ILoggerFactory Logs => _application.Services.GetRequiredService<ILoggerFactory>();
+
+    /// <summary>Passes requests to these routes from now on. The first call opens the port.</summary>
+    public async Task ServeAsync(HostRoutes routes)
+    {
+        _routes = routes;
+        if (_hasStarted)
+            return;
+        _hasStarted = true;
+        await _application.StartAsync(CancellationToken.None);
+    }
+
+    /// <summary>Waits for running requests until the token is cancelled.</summary>
+    public Task StopAsync(CancellationToken cancellationToken) => _hasStarted ? _application.StopAsync(cancellationToken) : Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _application.DisposeAsync();
+        Connections.Dispose();
+    }
+
+    private Task HandleAsync(HttpContext context)
+    {
+        if (_readiness.IsDraining)
+            context.Response.OnStarting(EndConnection, context.Response); // else the next request could arrive while Kestrel closes the connection
+        return _routes is { } routes && routes.TryHandle(context, out var handled) ? handled : AnswerAwayAsync(context);
+    }
+
+    /// <summary>A supervisor must not restart a process that comes back by itself, so its probes of liveness and startup succeed.</summary>
+    private Task AnswerAwayAsync(HttpContext context)
+    {
+        var isProbe = _hasOpenProbes && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method));
+        if (!isProbe || HealthEndpoints.FindWithoutNode(context.Request.Path, _readiness) is not { } status)
+            return ProblemMapper.WriteAsync(context, Away);
+        context.Response.Headers.CacheControl = "no-store";
+        return context.Response.WriteAsJsonAsync(status);
+    }
+
+    /// <summary>Runs when the answer starts, because problem documents first clear the headers.</summary>
+    private static Task EndConnection(object response)
+    {
+        ((HttpResponse)response).Headers.Connection = "close";
+        return Task.CompletedTask;
+    }
+}

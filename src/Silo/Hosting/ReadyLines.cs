@@ -1,0 +1,59 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Access;
+using GrainDb.Silo.Access;
+using GrainDb.Silo.Configuration;
+
+namespace GrainDb.Silo.Hosting;
+
+/// <summary>Prints a line for each node when it becomes ready, once in the life of the process. The log says why a node is not ready yet.</summary>
+internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<string> _announced = [];
+    private bool _needsKey = options.RequiresKeys || options.NewAdminKey is not null;
+
+    /// <summary>Whether any node has been ready. Before that there are no clients, so there is nothing to drain.</summary>
+    public bool HasAny
+    {
+        get
+        {
+            lock (_gate)
+                return _announced.Count > 0;
+        }
+    }
+
+    /// <summary>Completes when all nodes are ready.</summary>
+    public async Task AnnounceAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
+    {
+        if (_needsKey)
+            await ProvideAdminKeyAsync(nodes[0], cancellationToken);
+        _needsKey = false;
+        await Task.WhenAll(nodes.Select(node => AnnounceAsync(node, cancellationToken)));
+    }
+
+    /// <summary>Runs before the ready lines, so that a script that waits for them finds the file.</summary>
+    private async Task ProvideAdminKeyAsync(RunningNode node, CancellationToken cancellationToken)
+    {
+        await node.View.WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
+        var file = new AdminKeyFile(
+            node.Services.GetRequiredService<IApiKeyStore>(), node.Services.GetRequiredService<IAuditLog>(), node.Name, new NativeFileSystem().SyncDirectory, time);
+        var directory = options is EmbeddedOptions ? options.DataDirectory : Path.Combine(options.DataDirectory, node.Name); // nodes can share a data directory
+        if (options.NewAdminKey is { } path)
+            await errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");
+        if (options.RequiresKeys)
+            await errors.WriteLineAsync($"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}");
+    }
+
+    private async Task AnnounceAsync(RunningNode node, CancellationToken cancellationToken)
+    {
+        await node.View.WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
+        lock (_gate)
+        {
+            if (node.Topology.IsRemoved || !_announced.Add(node.Name))
+                return;
+        }
+
+        await output.WriteLineAsync($"graindb ready node={node.Name} http={options.Http.Url}");
+        await output.FlushAsync(cancellationToken);
+    }
+}

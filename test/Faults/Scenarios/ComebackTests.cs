@@ -1,0 +1,102 @@
+using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Recording;
+using Xunit;
+
+namespace GrainDb.Faults.Scenarios;
+
+/// <summary>One node after the other is away until the others have declared it dead. Each comes back in its own process.</summary>
+public sealed class ComebackTests
+{
+    private static readonly TimeSpan OthersAnswerWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ServesAgainWithin = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long a node is away. Zero in a short run, which ends the fault as soon as the node is declared dead.</summary>
+    private static readonly TimeSpan AwayFor = TimeSpan.FromSeconds(FaultRun.Duration is null && !Promised.IsMeasured ? 0 : 10);
+
+    /// <summary>Requests may take longer than a node is away, so that none is cut short by its own time limit.</summary>
+    private static readonly WorkloadOptions Patient = new() { Patience = new ClientPatience(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(30)) };
+
+    [LongFact]
+    public async Task Nodes_that_are_cut_off_in_turn_come_back_in_their_processes()
+    {
+        var network = CutNetworkTests.NewNetwork();
+        await using var run = await FaultRun.StartAsync(new WorkloadOptions(), network, null, TestContext.Current.CancellationToken);
+        (string What, Action<ClusterNode, ClusterNode> Cut)[] cuts =
+        [
+            ("hears nobody", network.Deafen),
+            ("is cut off both ways", network.Cut),
+            ("is heard by nobody", (victim, other) => network.Deafen(other, victim)),
+        ];
+        foreach (var round in run.Rounds(few: 2))
+        {
+            var victim = run.Cluster.Nodes[round % FaultRun.Nodes];
+            var (what, cut) = cuts[(round - 1 + ((round - 1) / FaultRun.Nodes)) % cuts.Length]; // every node meets every cut
+            await AwayAsync(run, victim, what, () => run.Cluster.Others(victim).ToList().ForEach(other => cut(victim, other)), () => network.Heal(run.Cluster.Nodes));
+        }
+
+        await FinishAsync(run);
+    }
+
+    [LongFact]
+    public async Task Nodes_that_are_paused_in_turn_come_back_in_their_processes()
+    {
+        await using var run = await FaultRun.StartAsync(Patient, new LoopbackNetwork(), null, TestContext.Current.CancellationToken);
+        var pauses = new List<(string Node, TimeSpan From, TimeSpan To)>();
+        foreach (var round in run.Rounds(few: 1))
+        {
+            var victim = round == 1 ? await run.Cluster.LeaderAsync(TestContext.Current.CancellationToken) : run.Cluster.Nodes[round % FaultRun.Nodes];
+            var (from, to) = await AwayAsync(run, victim, "is paused", victim.Pause, victim.Resume);
+            pauses.Add((victim.Name, from, to));
+        }
+
+        await FinishAsync(run);
+
+        // A request at the paused node itself waits in its kernel.
+        var slowest = run.History.Operations
+            .Where(operation => operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed)
+            .Where(operation => !pauses.Exists(pause => pause.Node == operation.Node && operation.Invoked < pause.To && operation.Returned > pause.From))
+            .MaxBy(operation => operation.Returned - operation.Invoked - run.StalledBetween(operation.Invoked, operation.Returned))!;
+        var waited = slowest.Returned - slowest.Invoked;
+        Report.Say($"the slowest request that was served took {waited.TotalMilliseconds:0} ms: {slowest}");
+        Promised.Within(LongestWait + run.StalledBetween(slowest.Invoked, slowest.Returned), waited, "a request");
+    }
+
+    /// <returns>When the fault began and ended.</returns>
+    private static async Task<(TimeSpan From, TimeSpan To)> AwayAsync(FaultRun run, ClusterNode victim, string what, Action begin, Action end)
+    {
+        what = $"{victim.Name} {what}";
+        var comebacks = victim.Comebacks;
+        var from = run.History.Now;
+        begin();
+        try
+        {
+            await run.WritesAgainAsync(what, run.History.Now, run.Cluster.Others(victim), OthersAnswerWithin);
+            Assert.True(await run.Cluster.SeesDeadAsync(victim, TestContext.Current.CancellationToken), $"{what}, and is not declared dead");
+            Report.Say($"{what}: declared dead after {(run.History.Now - from).TotalMilliseconds:0} ms");
+            await run.UntilAsync(() => run.History.Now - from >= AwayFor, "the fault does not end");
+        }
+        finally
+        {
+            end();
+        }
+
+        var to = run.History.Now;
+        await run.WritesAgainAsync($"{victim.Name} returns", to, [victim], ServesAgainWithin);
+        await run.UntilAsync(() => victim.Comebacks > comebacks, $"{victim.Name} does not say that it is back");
+        await run.WholeAgainAsync($"{victim.Name} is back");
+        return (from, to);
+    }
+
+    /// <summary>Nothing here starts a process again, so one that had ended would fail the audit.</summary>
+    private static async Task FinishAsync(FaultRun run)
+    {
+        await run.FinishAsync();
+        Assert.DoesNotContain(run.History.Operations, operation => operation.Answer == KeyClient.NotConnected || operation.Answer.StartsWith("broken", StringComparison.Ordinal));
+        foreach (var node in run.Cluster.Nodes)
+        {
+            Assert.Single(node.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+            Report.Say($"{node.Name} came back {node.Comebacks} times");
+        }
+    }
+}
