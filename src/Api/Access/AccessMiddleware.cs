@@ -39,7 +39,8 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         }
 
         var isPage = permission is { IsPage: true } && RoutePermissions.IsRead(context.Request.Method);
-        if (await AuthenticateAsync(context, isPage) is not { } caller)
+        var admitsStale = permission is { AdmitsStaleKeys: true };
+        if (await AuthenticateAsync(context, isPage, admitsStale) is not { } caller)
         {
             context.Response.Headers.WWWAuthenticate = isPage ? new StringValues([Bearer + Realm, Basic + Realm]) : Bearer + Realm;
             await ProblemMapper.WriteAsync(context, Unauthenticated);
@@ -54,7 +55,9 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
 
         context.Features.Set(caller);
         // Streams, long polls and slow uploads end with their key. A DELETE is none of them, and a key that revokes itself gets its answer.
-        await using var ending = HttpMethods.IsDelete(context.Request.Method) ? default : caller.Ended.UnsafeRegister(static state => ((HttpContext)state!).Abort(), context);
+        await using var ending = admitsStale || HttpMethods.IsDelete(context.Request.Method)
+            ? default
+            : caller.Ended.UnsafeRegister(static state => ((HttpContext)state!).Abort(), context);
         await next(context);
     }
 
@@ -71,11 +74,11 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
             : null;
     }
 
-    private async ValueTask<Caller?> AuthenticateAsync(HttpContext context, bool isPage)
+    private async ValueTask<Caller?> AuthenticateAsync(HttpContext context, bool isPage, bool admitsStale)
     {
         try
         {
-            return await callers.FindAsync(ReadSecret(context.Request.Headers.Authorization, isPage), context.RequestAborted);
+            return await callers.FindAsync(ReadSecret(context.Request.Headers.Authorization, isPage), admitsStale, context.RequestAborted);
         }
         catch (GrainDbException)
         {

@@ -1,33 +1,46 @@
 using System.Collections.Concurrent;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Api.Access;
 
-/// <summary>The API keys that were used at this node. Ends the running requests of those that are revoked or expire.</summary>
+/// <summary>
+/// The API keys that were used at this node. Ends the running requests of those that are revoked or expire. While the node's copy of the keys is stale, any key may
+/// be revoked, so all count as unknown.
+/// </summary>
 internal sealed class Callers : IDisposable
 {
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long a request waits for a stale copy to be refreshed. That has failed for long, so another node will answer sooner.</summary>
+    private static readonly TimeSpan StalePatience = TimeSpan.FromSeconds(1);
 
     /// <summary>The sources are never disposed: they have no timers, and requests may still use their tokens.</summary>
     private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(StringComparer.Ordinal);
 
     private readonly IApiKeyStore _keys;
+    private readonly TimeSpan _maxAge;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
 
-    public Callers(IApiKeyStore keys, TimeProvider time)
+    public Callers(IApiKeyStore keys, ApiOptions options, TimeProvider time)
     {
         _keys = keys;
+        _maxAge = options.MaxKeyAge;
         _time = time;
         _timer = time.CreateTimer(_ => Sweep(), state: null, SweepInterval, SweepInterval);
     }
 
+    private bool IsStale => _keys.Age > _maxAge;
+
     /// <summary>Returns the caller who has this secret; null if it is wrong, expired or revoked.</summary>
-    /// <exception cref="Interfaces.Errors.GrainDbException">This node does not know the key, and the meta range does not answer.</exception>
-    public async ValueTask<Caller?> FindAsync(ReadOnlyMemory<char> secret, CancellationToken cancellationToken)
+    /// <exception cref="Interfaces.Errors.GrainDbException">This node does not know the key or its copy is stale, and the meta range does not answer.</exception>
+    public async ValueTask<Caller?> FindAsync(ReadOnlyMemory<char> secret, bool admitsStale, CancellationToken cancellationToken)
     {
         if (ApiKeySecret.IdOf(secret.Span) is not { } id)
             return null;
+        if (!admitsStale && IsStale)
+            await RefreshStaleAsync(cancellationToken);
         var key = _keys.Find(id);
         if (key is null)
         {
@@ -46,11 +59,25 @@ internal sealed class Callers : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
+    private async Task RefreshStaleAsync(CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(StalePatience, _time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        try
+        {
+            await _keys.RefreshAsync(ending.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw BadInput.Of(ErrorCode.Unavailable, "The meta range does not answer.");
+        }
+    }
+
     private void Sweep()
     {
         foreach (var (id, _) in _byId)
         {
-            if (_keys.Find(id)?.HasExpired(_time) != false && _byId.TryRemove(id, out var removed))
+            if ((IsStale || _keys.Find(id)?.HasExpired(_time) != false) && _byId.TryRemove(id, out var removed))
                 _ = removed.Ended.CancelAsync();
         }
     }

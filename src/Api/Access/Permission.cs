@@ -16,7 +16,7 @@ internal sealed record Permission(Role Role)
     /// <summary>For pages that are the same in every database.</summary>
     public static readonly Permission Manual = ScopedReader with { IsPage = true };
 
-    public static readonly Permission Probe = Manual with { IsProbe = true };
+    public static readonly Permission Probe = Manual with { IsProbe = true, AdmitsStaleKeys = true };
 
     /// <summary>For the files of the console, which must load before it can ask for a key.</summary>
     public static readonly Permission Open = Manual with { IsOpen = true };
@@ -32,6 +32,9 @@ internal sealed record Permission(Role Role)
 
     /// <summary>Whether <see cref="ApiOptions.HasOpenProbes"/> opens the route.</summary>
     public bool IsProbe { get; init; }
+
+    /// <summary>Whether the route accepts known keys beyond <see cref="ApiOptions.MaxKeyAge"/>. For routes that have no data, and must show the outage.</summary>
+    public bool AdmitsStaleKeys { get; init; }
 
     /// <summary>Whether the route needs no key at all.</summary>
     public bool IsOpen { get; init; }

@@ -6,6 +6,8 @@ namespace GrainDb.Grains.Access;
 /// <summary>API keys as rows of the meta range. Every node checks that range each second anyway, so a revocation needs no message of its own.</summary>
 internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyStore
 {
+    public TimeSpan Age => cache.Age;
+
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
 
     public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;

@@ -38,6 +38,9 @@ internal sealed class MetaCache
     private Task<MetaSnapshot>? _refresh;
     private volatile MetaSnapshot? _current;
 
+    /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
+    private long _confirmedAt;
+
     public MetaCache(NodeStorage storage, LeaderRoutes routes, TimeProvider time)
     {
         _storage = storage;
@@ -50,6 +53,9 @@ internal sealed class MetaCache
 
     /// <summary>The newest view; null before the first refresh succeeded.</summary>
     public MetaSnapshot? Current => _current;
+
+    /// <summary><see cref="Current"/> has every change that is older than this.</summary>
+    public TimeSpan Age => _current is null ? TimeSpan.MaxValue : _time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
@@ -200,11 +206,13 @@ internal sealed class MetaCache
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
+            var began = _time.GetTimestamp();
             var catalog = await ReadAsync(leader => leader.ReadAsync(new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation))).ConfigureAwait(false);
             if (!catalog.Found)
                 throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet"));
             if (_current is { } current && current.Version == catalog.Version)
             {
+                Volatile.Write(ref _confirmedAt, began);
                 Remember(current); // it may not have been saved
                 return current;
             }
@@ -212,6 +220,7 @@ internal sealed class MetaCache
             var snapshot = MetaSnapshot.FromRows(await ReadAllAsync(catalog.ReadTimestamp).ConfigureAwait(false));
             if (_current is null || snapshot.Version > _current.Version)
                 _current = snapshot;
+            Volatile.Write(ref _confirmedAt, began);
             Remember(snapshot);
             return _current;
         }

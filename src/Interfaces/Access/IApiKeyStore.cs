@@ -3,6 +3,9 @@ namespace GrainDb.Interfaces.Access;
 /// <summary>The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the meta range does not answer.</summary>
 internal interface IApiKeyStore
 {
+    /// <summary>How long ago this node's copy was last certain to be complete. It may lack a revocation of this time.</summary>
+    TimeSpan Age { get; }
+
     /// <summary>Finds a key in this node's copy, which is about a second old while the meta range answers.</summary>
     ApiKey? Find(string id);
 

@@ -73,6 +73,9 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>How long a node may be down before its replicas are made anew on others.</summary>
     public TimeSpan DeadNodeTimeout => TimeSpan.FromMinutes(Values.Get(Settings.DeadNodeMinutes));
 
+    /// <summary>How long a node that is cut off accepts the API keys that it knows.</summary>
+    public TimeSpan MaxKeyAge => TimeSpan.FromSeconds(Values.Get(Settings.StaleKeySeconds));
+
     /// <summary>The OpenTelemetry collector; null for none.</summary>
     public Uri? OtlpEndpoint => Values.Get(Settings.OtlpEndpoint);
 

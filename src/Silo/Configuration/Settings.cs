@@ -237,6 +237,11 @@ public static class Settings
         Default = "5",
     };
 
+    public static readonly Setting<int> StaleKeySeconds = new("StaleKeySeconds", SettingScope.Both, Integer(15, 365 * 24 * 60 * 60))
+    {
+        Default = "300",
+    };
+
     public static readonly Setting<LogLevel> LogLevel = new("LogLevel", SettingScope.Both, text => Level(text.Value))
     {
         Default = "Information",
@@ -260,7 +265,7 @@ public static class Settings
         Nodes, Data, Node, Membership, Bootstrap, InsecureNetwork, Http, AllowedHosts, Advertise, SiloPort, GatewayPort, Region, Weight, ClusterId,
         TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
-        SagaRetentionHours, DeadNodeMinutes, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
+        SagaRetentionHours, DeadNodeMinutes, StaleKeySeconds, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
     ];
 
     private static string Joined(IEnumerable<string> names) => string.Join(',', names);

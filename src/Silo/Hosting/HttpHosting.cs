@@ -49,7 +49,7 @@ public static class HttpHosting
         application.MapConsole(options.RequiresKeys);
         application.MapHealth();
         application.MapPrometheusScrapingEndpoint("/metrics").WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).WithCacheControl(Caching.NotStored)
-            .Needs(Permission.Reader with { IsPage = true });
+            .Needs(Permission.Reader with { IsPage = true, AdmitsStaleKeys = true });
         application.MapScalarApiReference("/docs", scalar =>
         {
             scalar.WithTitle("GrainDb").DisableDefaultFonts().DisableTelemetry().DisableAgent().DisableMcp().HideClientButton(); // load and call nothing outside this server
@@ -67,6 +67,7 @@ public static class HttpHosting
         MaxValueBytes = options.MaxValueBytes,
         RequiresKeys = options.RequiresKeys,
         HasOpenProbes = options.HasOpenProbes,
+        MaxKeyAge = options.MaxKeyAge,
         Stopping = connections.Closed,
         EffectiveConfiguration = options.Values.Shown().ToDictionary(),
     };

@@ -84,6 +84,37 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_is_cut_off_accepts_a_revoked_key_only_for_a_bounded_time()
+    {
+        var (revoked, kept) = (await AddAsync(key => key), await AddAsync(key => key));
+        await Keys.RefreshAsync(Token);
+        await Keys.RemoveAsync(ApiKeySecret.IdOf(revoked)!, Token);
+        (Keys.Outage, Keys.Age) = (Failure.NotApplied(ErrorCode.Unavailable, "node7 is down"), TimeSpan.FromMinutes(5));
+        Assert.Equal(HttpStatusCode.OK, (await GetAsync(Path, revoked)).StatusCode);
+
+        Keys.Age += TimeSpan.FromSeconds(1);
+        await Problems.AssertIsAsync(await GetAsync(Path, revoked), ErrorCode.Unavailable);
+        await Problems.AssertIsAsync(await GetAsync(Path, kept), ErrorCode.Unavailable);
+        Assert.Equal(HttpStatusCode.OK, (await GetAsync("/health/live", kept)).StatusCode);
+
+        Keys.Outage = null;
+        await Problems.AssertIsAsync(await GetAsync(Path, revoked), ErrorCode.Unauthenticated);
+        Assert.Equal(HttpStatusCode.OK, (await GetAsync(Path, kept)).StatusCode);
+    }
+
+    [Fact]
+    public async Task A_feed_ends_when_its_node_is_cut_off_for_too_long()
+    {
+        _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", await AddAsync(key => key));
+        await using var feed = await _server.Client.GetStreamAsync("/v1/watch/default", Token);
+
+        Keys.Age = TimeSpan.FromMinutes(6);
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        await Assert.ThrowsAnyAsync<IOException>(() => feed.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token));
+    }
+
+    [Fact]
     public async Task Open_probes_give_the_reason_only_to_a_key_and_open_nothing_else()
     {
         Assert.Equal(HttpStatusCode.OK, (await GetAsync("/health/live", null)).StatusCode);

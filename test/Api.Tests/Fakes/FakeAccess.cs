@@ -12,13 +12,21 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
     /// <summary>Fails every refresh.</summary>
     public Failure? Outage { get; set; }
 
+    /// <summary>A refresh sets it to zero.</summary>
+    public TimeSpan Age { get; set; }
+
     /// <summary>The acts that have ended.</summary>
     public ConcurrentQueue<AuditEntry> Ended { get; } = [];
 
     public ApiKey? Find(string id) => Array.Find(_known, key => key.Id == id);
 
-    public Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) =>
-        Outage is null ? Task.FromResult<IReadOnlyList<ApiKey>>(_known = [.. _stored.Values]) : throw new GrainDbException(Outage);
+    public Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken)
+    {
+        if (Outage is not null)
+            throw new GrainDbException(Outage);
+        (_known, Age) = ([.. _stored.Values], TimeSpan.Zero);
+        return Task.FromResult<IReadOnlyList<ApiKey>>(_known);
+    }
 
     public Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken) =>
         Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));

@@ -28,6 +28,19 @@ public sealed class MetaElectionTests
     }
 
     [Fact]
+    public async Task The_view_ages_until_it_is_led()
+    {
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        _ranges.Time.Advance(Budget);
+        _ranges.Meta.Electing = 1;
+        await Assert.ThrowsAsync<GrainDbException>(() => _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken));
+        Assert.Equal(Budget, _ranges.Cache.Age);
+
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken); // nothing has changed
+        Assert.Equal(TimeSpan.Zero, _ranges.Cache.Age);
+    }
+
+    [Fact]
     public async Task A_change_that_somebody_else_was_faster_than_is_not_repeated()
     {
         var snapshot = await _ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken);
