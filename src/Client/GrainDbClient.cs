@@ -266,6 +266,7 @@ public sealed class GrainDbClient : IDisposable
     {
         var handler = new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, PooledConnectionLifetime = ConnectionLifetime, AllowAutoRedirect = false, UseCookies = false };
         options.ConfigureHandler?.Invoke(handler);
+        ServerTrust.Configure(handler, options.CaFile, $"{nameof(options.CaFile)} (CA= in a connection string)");
         return handler;
     }
 }

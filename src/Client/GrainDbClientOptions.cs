@@ -24,10 +24,16 @@ public sealed class GrainDbClientOptions
     /// </summary>
     public bool PreferNearest { get; set; } = true;
 
-    /// <summary>Changes how the client connects, for example its proxy or the certificates that it trusts.</summary>
+    /// <summary>
+    /// A PEM file with the root authorities that the client trusts in place of the system's, such as the cluster's <c>ca.pem</c>. The client reads it once, and
+    /// still checks host names. It then downloads neither certificates nor revocation lists. Null for the authorities of the system.
+    /// </summary>
+    public string? CaFile { get; set; }
+
+    /// <summary>Changes how the client connects, for example its proxy or its own certificate.</summary>
     public Action<SocketsHttpHandler>? ConfigureHandler { get; set; }
 
-    /// <summary>Reads a connection string, such as <c>http://node1:8080,http://node2:8080;Key=…;Timeout=5;PreferNearest=false</c>.</summary>
+    /// <summary>Reads a connection string, such as <c>http://node1:8080,http://node2:8080;Key=…;CA=ca.pem;Timeout=5;PreferNearest=false</c>.</summary>
     /// <param name="connectionString">The endpoints, with or without <c>Endpoints=</c>, and any of these settings. <c>Timeout</c> is in seconds. Names ignore case.</param>
     /// <exception cref="ArgumentException">A part is wrong. The message does not quote it, because it may be the key.</exception>
     public static GrainDbClientOptions Parse(string connectionString)
@@ -46,6 +52,9 @@ public sealed class GrainDbClientOptions
                 case "KEY" or "APIKEY":
                     options.ApiKey = value.Length == 0 ? null : value;
                     break;
+                case "CA" or "CAFILE" when !value.Contains("Key=", StringComparison.OrdinalIgnoreCase): // after a comma, the key would be shown as part of the path
+                    options.CaFile = value.Length == 0 ? null : value;
+                    break;
                 case "TIMEOUT" when double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds) && seconds is > 0 and <= LongestTimeoutSeconds:
                     options.Timeout = TimeSpan.FromSeconds(seconds);
                     break;
@@ -54,7 +63,7 @@ public sealed class GrainDbClientOptions
                     break;
                 default:
                     throw new ArgumentException(
-                        $"Part {index + 1} of the connection string is wrong. Write it like http://node1:8080,http://node2:8080;Key=KEY;Timeout=10;PreferNearest=true, "
+                        $"Part {index + 1} of the connection string is wrong. Write it like http://node1:8080,http://node2:8080;Key=KEY;CA=ca.pem;Timeout=10;PreferNearest=true, "
                         + $"with a Timeout of at most {LongestTimeoutSeconds} seconds.",
                         nameof(connectionString));
             }

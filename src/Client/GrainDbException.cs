@@ -11,7 +11,8 @@ public sealed class GrainDbException : Exception
         : base($"{failure.Detail} ({failure.Code}, {failure.Outcome})", inner) => Failure = failure;
 
     /// <summary>
-    /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is <c>no_answer</c> if no endpoint answered.
+    /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is <c>no_answer</c> if no endpoint answered,
+    /// and <c>untrusted_certificate</c> if the client refused a server's certificate.
     /// </summary>
     public string Code => Failure.Code;
 

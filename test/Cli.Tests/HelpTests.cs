@@ -31,6 +31,7 @@ public sealed class HelpTests
     [InlineData(false, "--node", "get")]
     [InlineData(false, "wal", "verify")]
     [InlineData(true, "get")]
+    [InlineData(true, "--ca", "ca.pem", "status")]
     [InlineData(true, "--endpoint=x", "status")]
     public void The_server_keeps_its_command_lines(bool isVerb, params string[] args) => Assert.Equal(isVerb, Verbs.Match(args));
 

@@ -11,6 +11,9 @@ public sealed record User(string Endpoint)
     /// <summary>GRAINDB_KEY.</summary>
     public string? Key { get; init; }
 
+    /// <summary>GRAINDB_CA.</summary>
+    public string? Ca { get; init; }
+
     public byte[] Input { get; init; } = [];
 
     public bool HasTerminal { get; init; }
@@ -23,7 +26,7 @@ public sealed record User(string Endpoint)
         using var input = new MemoryStream(Input);
         using var output = new MemoryStream();
         using var errors = new StringWriter { NewLine = "\n" };
-        var shell = new Shell(input, output, errors, name => name switch { "GRAINDB_ENDPOINT" => Endpoint, "GRAINDB_KEY" => Key, _ => null })
+        var shell = new Shell(input, output, errors, name => name switch { "GRAINDB_ENDPOINT" => Endpoint, "GRAINDB_KEY" => Key, "GRAINDB_CA" => Ca, _ => null })
         {
             IsOutputTerminal = HasTerminal,
             IsErrorTerminal = HasTerminal,

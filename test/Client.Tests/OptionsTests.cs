@@ -3,14 +3,14 @@ namespace GrainDb.Client.Tests;
 public sealed class OptionsTests
 {
     [Theory]
-    [InlineData("http://one,http://two;Key=a+b==;Timeout=2.5;PreferNearest=false")]
-    [InlineData(" apikey = a+b== ; ENDPOINTS = http://one, http://two ; timeout=2.5; prefernearest=False;")]
+    [InlineData("http://one,http://two;Key=a+b==;CA=my ca.pem;Timeout=2.5;PreferNearest=false")]
+    [InlineData(" apikey = a+b== ; ENDPOINTS = http://one, http://two ; cafile = my ca.pem ; timeout=2.5; prefernearest=False;")]
     public void A_connection_string_has_all_settings(string text)
     {
         var options = GrainDbClientOptions.Parse(text);
 
         Assert.Equal(["http://one", "http://two"], options.Endpoints);
-        Assert.Equal(("a+b==", 2.5, false), (options.ApiKey, options.Timeout.TotalSeconds, options.PreferNearest));
+        Assert.Equal(("a+b==", "my ca.pem", 2.5, false), (options.ApiKey, options.CaFile, options.Timeout.TotalSeconds, options.PreferNearest));
     }
 
     [Theory]
@@ -18,6 +18,7 @@ public sealed class OptionsTests
     [InlineData("http://one;secret")]
     [InlineData("http://one;Password=secret")]
     [InlineData("http://one,Key=secret")]
+    [InlineData("https://one;CA=ca.pem,Key=secret")]
     [InlineData("Endpoint=http://one,Key=secret")]
     [InlineData("http://one;Key=secret\r\nOther: header")]
     [InlineData("http://one;Key=secret;Timeout=NaN")]

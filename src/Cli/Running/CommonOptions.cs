@@ -9,6 +9,7 @@ internal sealed class CommonOptions
 {
     public const string EndpointVariable = "GRAINDB_ENDPOINT";
     public const string KeyVariable = "GRAINDB_KEY";
+    public const string CaVariable = "GRAINDB_CA";
     private const string DefaultEndpoint = "http://localhost:8080";
 
     public static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(10);
@@ -20,19 +21,20 @@ internal sealed class CommonOptions
         Description = $"Nodes to ask, separated by commas. Default: {EndpointVariable}, else {DefaultEndpoint}. {KeyVariable} holds the API key.",
     };
 
+    private readonly Option<string> _ca = OptionTypes.Text("--ca", "FILE", $"The authority to trust for HTTPS, as PEM. Default: {CaVariable}, else those of the system.");
     private readonly Option<TimeSpan?> _timeout = OptionTypes.Duration("--timeout", "Time limit of each request with its retries, at most 60s. Default: 10s; for import and export 60s.");
     private readonly Option<bool> _json = OptionTypes.Flag("--json", "Print JSON for scripts, one document a line.");
 
     public CommonOptions(Command root)
     {
-        foreach (var option in new Option[] { _endpoint, _timeout, _json })
+        foreach (var option in new Option[] { _endpoint, _ca, _timeout, _json })
         {
             option.Recursive = true;
             root.Add(option);
         }
     }
 
-    public static bool Has(string argument) => argument.Split('=')[0] is "--endpoint" or "--timeout" or "--json";
+    public static bool Has(string argument) => argument.Split('=')[0] is "--endpoint" or "--ca" or "--timeout" or "--json";
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(_json);
 
@@ -49,6 +51,7 @@ internal sealed class CommonOptions
         {
             Endpoints = endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
             ApiKey = key,
+            CaFile = parsed.GetValue(_ca) ?? Read(CaVariable),
             Timeout = timeout,
             PreferNearest = false, // most runs end before a measurement would
         });

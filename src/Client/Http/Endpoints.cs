@@ -30,6 +30,8 @@ internal sealed class Endpoints
 
     public int Count => _endpoints.Length;
 
+    public bool AreAllUntrusted => Array.TrueForAll(_endpoints, endpoint => endpoint.IsUntrusted);
+
     public IEnumerable<string> Addresses => _endpoints.Select(endpoint => endpoint.Address);
 
     /// <summary>Prefers near endpoints from now on. Those that are about as near as the nearest keep the user's order.</summary>
@@ -66,7 +68,7 @@ internal sealed class Endpoints
     public void Succeeded(Endpoint endpoint)
     {
         lock (_lock)
-            endpoint.Rest = TimeSpan.Zero;
+            (endpoint.Rest, endpoint.IsUntrusted) = (TimeSpan.Zero, false);
     }
 
     public void Failed(Endpoint endpoint)
@@ -105,6 +107,9 @@ internal sealed class Endpoints
         public DateTimeOffset RestsUntil { get; set; }
 
         public DateTimeOffset FailedAt { get; set; }
+
+        /// <summary>Whether its last attempt ended because the client refused its certificate.</summary>
+        public bool IsUntrusted { get; set; }
 
         public override string ToString() => Address;
     }

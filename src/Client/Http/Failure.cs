@@ -11,6 +11,7 @@ namespace GrainDb.Client.Http;
 internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 {
     public const string NoAnswer = "no_answer";
+    public const string UntrustedCertificate = "untrusted_certificate";
     public const string KeyNotFound = "key_not_found";
     public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";
@@ -29,6 +30,9 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 
     /// <summary>The endpoint could not be reached, so it got no request.</summary>
     public static Failure Unreachable(string detail) => new(NoAnswer, Outcome.NotApplied, detail) { IsTemporary = true, IsOfEndpoint = true };
+
+    /// <summary>The client refused the endpoint's certificate, so it sent no request.</summary>
+    public static Failure Untrusted(string detail) => Unreachable(detail) with { Code = UntrustedCertificate };
 
     /// <summary>The connection broke, or the time was over, before the whole answer had come.</summary>
     public static Failure Unanswered(string detail) => new(NoAnswer, Outcome.Unknown, detail) { IsTemporary = true, IsOfEndpoint = true };

@@ -116,7 +116,7 @@ internal sealed class Transport : IDisposable
             answer = new Answer(Explain(endpoint, exception));
         }
 
-        Note(endpoint, answer);
+        answer = Note(endpoint, answer);
         return RetryRules.MayRepeat(answer.Failure!, call.IsInTransaction) ? (null, answer.Failure) : throw new GrainDbException(answer.Failure!);
     }
 
@@ -141,11 +141,17 @@ internal sealed class Transport : IDisposable
 
     private Answer Note(Endpoints.Endpoint endpoint, Answer answer)
     {
-        if (answer.Failure is { IsOfEndpoint: true })
-            _endpoints.Failed(endpoint);
-        else
+        if (answer.Failure is not { IsOfEndpoint: true } failure)
+        {
             _endpoints.Succeeded(endpoint);
-        return answer;
+            return answer;
+        }
+
+        _endpoints.Failed(endpoint);
+        endpoint.IsUntrusted = failure.Code == Failure.UntrustedCertificate;
+
+        // Another endpoint may have a good certificate. If none has, waiting does not help.
+        return _endpoints.AreAllUntrusted ? answer.With(failure with { IsTemporary = false }) : answer;
     }
 
     private static async Task<Answer> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
@@ -159,6 +165,7 @@ internal sealed class Transport : IDisposable
 
     private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) => exception switch
     {
+        HttpRequestException { InnerException: UntrustedCertificateException refused } => Failure.Untrusted($"The certificate of {endpoint} is not trusted. {refused.Message}"),
         HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError } =>
             Failure.Unreachable($"{endpoint} cannot be reached: {exception.Message}"),
         OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable($"{endpoint} does not accept connections."),
