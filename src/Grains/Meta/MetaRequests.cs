@@ -48,6 +48,15 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
     public Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(IdempotencyStamp idempotency, CancellationToken cancellationToken) =>
         RunAsync(() => meta.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
 
+    /// <summary>The same for a step of several reads and conditional writes, which can be run again from its beginning.</summary>
+    public Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken) => RunAsync(
+        async () =>
+        {
+            await step();
+            return true;
+        },
+        cancellationToken);
+
     private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, Patience);

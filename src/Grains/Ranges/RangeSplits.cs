@@ -19,7 +19,15 @@ namespace GrainDb.Grains.Ranges;
 /// cref="SplitFilling"/>). If the leader dies, the next one goes on from the row and the log.
 /// </summary>
 internal sealed class RangeSplits(
-    NodeOptions node, MetaCache meta, SplitCatalog catalog, LiveNodes live, LeaderHandover handover, IGrainFactory grains, TimeProvider time, ILogger<RangeSplits> logger)
+    NodeOptions node,
+    MetaCache meta,
+    MetaRequests requests,
+    SplitCatalog catalog,
+    LiveNodes live,
+    LeaderHandover handover,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<RangeSplits> logger)
 {
     /// <summary>How long all voters may take to have everything before the leader logs the split.</summary>
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(5);
@@ -43,11 +51,11 @@ internal sealed class RangeSplits(
             key ??= await Task.Run(leader.FindMiddle, cancellationToken) ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
             while (true)
             {
-                var snapshot = await meta.RefreshAsync(cancellationToken);
+                var snapshot = await requests.RefreshAsync(cancellationToken);
                 var range = Check(snapshot, leader, key);
                 var split = SplitRow.Plan(snapshot, range, key, leader.Configuration.Voters, leader.Epoch);
                 var changed = snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + 1 };
-                if (await meta.TryChangeAsync(snapshot, changed, [MetaChange.Put(MetaRows.SplitKey(range.Id), split)], cancellationToken))
+                if (await requests.TryChangeAsync(snapshot, changed, [MetaChange.Put(MetaRows.SplitKey(range.Id), split)], cancellationToken))
                     return await CarryOutAsync(leader, split, cancellationToken);
             }
         }
@@ -123,7 +131,7 @@ internal sealed class RangeSplits(
         }
         catch
         {
-            await catalog.GiveUpAsync(split, CancellationToken.None);
+            await GiveUpAsync(split, cancellationToken);
             throw;
         }
 
@@ -132,24 +140,27 @@ internal sealed class RangeSplits(
         {
             // A leader that has ended leaves the decision to the next one.
             if (!leader.IsStopped)
-                await catalog.GiveUpAsync(split, CancellationToken.None);
+                await GiveUpAsync(split, cancellationToken);
             else
                 handover.AskAsync(split.Range, node.Name, CancellationToken.None).Ignore();
             throw new GrainDbException(failure);
         }
 
         // Whoever leads next looks into the log, and does the rest if this node cannot.
-        if (failure is null && await TryDivideAsync(split) is { } unknown)
+        if (failure is null && await TryDivideAsync(split, cancellationToken) is { } unknown)
             failure = unknown;
         handover.AskAsync(split.Range, node.Name, CancellationToken.None).Ignore();
         return failure is null ? split.New : throw new GrainDbException(failure);
     }
 
-    private async Task<Failure?> TryDivideAsync(SplitRow split)
+    /// <summary>Makes one attempt even after a cancellation, as <see cref="TryDivideAsync"/> does. The token ends only the waiting for an election.</summary>
+    private Task GiveUpAsync(SplitRow split, CancellationToken cancellationToken) => requests.RepeatAsync(() => catalog.GiveUpAsync(split, CancellationToken.None), cancellationToken);
+
+    private async Task<Failure?> TryDivideAsync(SplitRow split, CancellationToken cancellationToken)
     {
         try
         {
-            await catalog.DivideAsync(split.Range, CancellationToken.None);
+            await requests.RepeatAsync(() => catalog.DivideAsync(split.Range, CancellationToken.None), cancellationToken);
             return null;
         }
         catch (GrainDbException exception)

@@ -3,6 +3,7 @@ using GrainDb.Cluster.Tests.Changes;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
@@ -135,6 +136,26 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
         Assert.Contains($"{_cluster.Nodes[follower].Name} does not answer", refused.Failure.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_split_waits_for_an_election_of_the_meta_range()
+    {
+        var range = await WatchedRange.FindAsync(_cluster, "shop");
+        using var held = await range.HoldLeaderAsync();
+        var (leader, cache) = (range.Order[0], _cluster.Service<MetaCache>(range.Order[0]));
+        var meta = new WatchedRange(_cluster, SystemKeyspaces.Meta, cache.MetaRange);
+        Task<RangeDescriptor> split;
+
+        using (await meta.HoldElectionAsync())
+        {
+            held.Dispose();
+            split = _cluster.Service<RangeSplits>(leader).SplitAsync(held.Leader, Encoding.UTF8.GetBytes(KeyOf(20)), CancellationToken);
+            await Assert.ThrowsAsync<GrainDbException>(() => cache.RefreshAsync(CancellationToken)); // it ends no earlier than the split's first look
+        }
+
+        Assert.Equal(KeyOf(20), Encoding.UTF8.GetString((await split).Start));
+        Assert.Equal(2, (await RangesAsync()).Count);
     }
 
     private static string KeyOf(int number) => $"k{number:00}";

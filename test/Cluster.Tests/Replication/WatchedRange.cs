@@ -101,6 +101,27 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         return new HeldLeader(found!, turns);
     }
 
+    /// <summary>Ends the leadership, and lets no node campaign until the result is disposed.</summary>
+    public async Task<HeldTurns> HoldElectionAsync()
+    {
+        var turns = new List<IDisposable>();
+        await cluster.UntilAsync(async () =>
+        {
+            foreach (var node in Order)
+            {
+                await ReleaseAsync(node);
+                turns.Add(await Host(node).FindSlot(Id)!.EnterAsync());
+            }
+
+            if (Array.TrueForAll(Order, node => LeaderOn(node) is null))
+                return true;
+            turns.ForEach(turn => turn.Dispose());
+            turns.Clear();
+            return false;
+        });
+        return new HeldTurns(turns);
+    }
+
     /// <summary>Puts a value while the leader may change, as a client must: again if it is told that the range is unavailable or the outcome unknown. Nothing else may fail.</summary>
     public async Task UntilWrittenAsync(int node, string key, string value)
     {
