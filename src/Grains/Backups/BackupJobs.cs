@@ -73,6 +73,10 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
         idempotency: null,
         cancellationToken);
 
+    /// <summary>Raises or lifts the <see cref="WriteFence"/> of a job. Does nothing if the job has ended.</summary>
+    public Task SetFenceAsync(string id, FenceState fence, CancellationToken cancellationToken) => ChangeAsync(
+        snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(row with { Fence = fence })] : null, nextRangeId: 0, idempotency: null, cancellationToken);
+
     /// <summary>Ends a job as done, and changes other rows in the same write. Does nothing if the job has ended.</summary>
     public async Task FinishAsync(BackupJob done, long bytes, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken)
     {

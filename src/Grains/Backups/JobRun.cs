@@ -74,6 +74,9 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, Met
     /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
     public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
 
+    /// <inheritdoc cref="BackupJobs.SetFenceAsync"/>
+    public Task SetFenceAsync(FenceState fence) => RetryAsync(() => jobs.SetFenceAsync(job.Id, fence, stopping));
+
     /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
     public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
 

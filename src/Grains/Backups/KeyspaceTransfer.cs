@@ -23,7 +23,13 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
 
     /// <summary>Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.</summary>
     public IAsyncEnumerable<ExportPage> ReadAsync(JobRun run, KeyspaceMap map, Timestamp after, Timestamp upTo, bool changesOnly) =>
-        map.Keyspace.Family == KeyspaceFamily.Strong ? ReadRangesAsync(run, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0)) : ReadPartitionsAsync(run, map);
+        map.Keyspace.Family == KeyspaceFamily.Strong
+            ? ReadRangesAsync(run, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0))
+            : ReadPartitionsAsync(run, map, ofAll: false);
+
+    /// <summary>Reads all versions, and misses no acknowledged write. One replica alone can acknowledge an eventual write, so all that are not lost must answer.</summary>
+    public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(JobRun run, KeyspaceMap map, Timestamp upTo) =>
+        map.Keyspace.Family == KeyspaceFamily.Strong ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false) : ReadPartitionsAsync(run, map, ofAll: true);
 
     /// <summary>Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor moves.</summary>
     public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
@@ -78,28 +84,35 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
         return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
     });
 
-    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(JobRun run, KeyspaceMap map)
+    private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(JobRun run, KeyspaceMap map, bool ofAll)
     {
         foreach (var range in map.Ranges)
         {
             ReadOnlyMemory<byte> after = default;
             do
             {
-                (var rows, after) = PartitionPages.Merge(map.Keyspace.Conflict, await run.RetryAsync(() => ReadReplicasAsync(range, after)));
+                (var rows, after) = PartitionPages.Merge(map.Keyspace.Conflict, await run.RetryAsync(() => ReadReplicasAsync(range, after, ofAll)));
                 yield return new() { Versions = VersionBlock.Encode(rows) };
             }
             while (!after.IsEmpty);
         }
     }
 
-    private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after)
+    private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after, bool ofAll)
     {
         var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
         var requests = configuration.All.Select(async replica =>
             (replica.Id, Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after)) ?? StatesPage.Refused));
-        return await QuorumAnswers.CollectAsync(requests, some => PartitionPages.IsQuorum(configuration, id => some.Any(answer => answer.Id == id && answer.Page.Counts)), time) is { } answers
-            ? [.. answers.Select(answer => answer.Page)]
+        var needed = configuration.Members.Where(replica => ofAll && !meta.Current!.Lost.Contains(replica.Node)).ToList();
+        return await QuorumAnswers.CollectAsync(requests, AreEnough, time) is { } answers ? [.. answers.Select(answer => answer.Page)]
+            : ofAll ? throw BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': a replica does not answer, and a restore of everything needs all nodes")
             : throw NoQuorum(range);
+
+        bool AreEnough((Guid Id, StatesPage Page)[] some)
+        {
+            var counting = some.Where(answer => answer.Page.Counts).Select(answer => answer.Id).ToHashSet();
+            return PartitionPages.IsQuorum(configuration, counting.Contains) && needed.TrueForAll(replica => counting.Contains(replica.Id));
+        }
     }
 
     /// <summary>The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by comparison once the keyspace serves.</summary>

@@ -5,9 +5,12 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Grains.Backups;
 
@@ -15,7 +18,8 @@ namespace GrainDb.Grains.Backups;
 /// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden keyspaces and fills them; (4) shows all
 /// of them and ends the job, in one write. After a crash before (4), <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
 /// </summary>
-internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog catalog, MetaCache meta, CoordinatorContext context, IEnumerable<SagaDefinition> builtIn)
+internal sealed class RestoreSteps(
+    KeyspaceTransfer transfer, KeyspaceCatalog catalog, MetaCache meta, CoordinatorContext context, IGrainFactory grains, IEnumerable<SagaDefinition> builtIn)
 {
     public async Task RunAsync(JobRun run, RestorePlan plan)
     {
@@ -50,20 +54,40 @@ internal sealed class RestoreSteps(KeyspaceTransfer transfer, KeyspaceCatalog ca
     {
         if (replaced.Count == 0)
             return;
-        foreach (var map in replaced)
-        {
-            var now = await PresentSnapshot.SettleAsync(context, run.Stopping);
-            await foreach (var page in transfer.ReadAsync(run, map, Timestamp.Zero, now, changesOnly: false))
-            {
-                if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
-                    throw RestorePlan.InTheWay(map, "has keys or their history");
-            }
-        }
+
+        // The first check spares the clients of a database in use the fence. Only the second one is certain.
+        await RequireEmptyAsync(run, replaced);
+        await run.SetFenceAsync(FenceState.Raised);
+        await run.ConfirmAsync();
+        await run.RetryAsync(RefreshAllViewsAsync);
+        await RequireEmptyAsync(run, replaced);
 
         // An attempt without an answer may have hidden them already.
         await run.RetryAsync(() => run.ChangeAsync(snapshot => InState(snapshot, replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null), KeyspaceState.Deleting)));
         foreach (var map in replaced)
             await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
+        await run.SetFenceAsync(FenceState.Lifted);
+    }
+
+    private async Task RequireEmptyAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
+    {
+        foreach (var map in replaced)
+        {
+            var now = await PresentSnapshot.SettleAsync(context, run.Stopping);
+            await foreach (var page in transfer.ReadEveryWriteAsync(run, map, now))
+            {
+                if (VersionBlock.Decode(page.Versions).Any(row => IsData(map.Keyspace, row)))
+                    throw RestorePlan.InTheWay(map, "has keys or their history");
+            }
+        }
+    }
+
+    /// <summary>A node that seems to be down must answer too, until it counts as lost. It may only be cut off, and still take eventual writes.</summary>
+    private Task RefreshAllViewsAsync()
+    {
+        var snapshot = meta.Current!;
+        return Task.WhenAll(snapshot.Members.Where(node => !snapshot.Lost.Contains(node.Name)).Select(node => grains.GetGrain<INodeGrain>(node.Name).RefreshViewAsync()
+            .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not answer, and a restore of everything needs all nodes"))));
     }
 
     private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>

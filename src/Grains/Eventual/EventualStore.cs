@@ -39,8 +39,9 @@ internal sealed class EventualStore(
         TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        if (KeyLimits.Check(write.Key) is { } invalid)
-            return EventualWriteResult.Failed(invalid);
+        var fence = new WriteFence(meta);
+        if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
+            return EventualWriteResult.Failed(refused);
         var result = await RunAsync(
             keyspace,
             write.Key,
@@ -49,7 +50,7 @@ internal sealed class EventualStore(
             timeout,
             cancellationToken);
         clock.TryReceive(result.Version); // refused when the other clock is too far ahead
-        return result;
+        return fence.Confirm(result);
     }
 
     public ValueTask<EventualReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, EventualLevel level, TimeSpan timeout, CancellationToken cancellationToken) =>

@@ -10,4 +10,15 @@ internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset R
 {
     /// <summary>After a failed restore of everything: whether the keyspaces of the first start exist again. From then on clients may delete them.</summary>
     public bool AreDefaultsBack { get; init; }
+
+    /// <summary>Of a restore of everything; see <see cref="WriteFence"/>.</summary>
+    public FenceState Fence { get; init; }
+}
+
+/// <summary>Whether a restore keeps the writes of clients away. The end of the job lifts its fence too.</summary>
+internal enum FenceState
+{
+    None,
+    Raised,
+    Lifted,
 }

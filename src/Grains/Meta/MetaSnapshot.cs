@@ -30,6 +30,7 @@ internal sealed class MetaSnapshot
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
         BackupJobs = rows.BackupJobs;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
+        LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
         Abandoned = [.. keyspaces.Where(row => row.State == KeyspaceState.Restoring && !IsBeingRestored(row.Keyspace.Name)).Select(row => row.Keyspace)];
         Operations = rows.Operations;
         Plans = rows.Plans;
@@ -95,6 +96,12 @@ internal sealed class MetaSnapshot
 
     /// <summary>The backup or restore that runs; null if none does.</summary>
     public BackupJobRow? RunningJob { get; }
+
+    /// <summary>Whether a restore keeps the writes of clients away now (<see cref="WriteFence"/>).</summary>
+    public bool IsFenced => RunningJob is { Fence: FenceState.Raised };
+
+    /// <summary>The id of the newest job that has raised a fence; null if no stored job has.</summary>
+    public string? LastFence { get; }
 
     /// <summary>Hidden keyspaces whose restore has failed.</summary>
     public IReadOnlyList<KeyspaceDescriptor> Abandoned { get; }

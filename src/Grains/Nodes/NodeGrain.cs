@@ -1,6 +1,7 @@
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
@@ -24,8 +25,16 @@ namespace GrainDb.Grains.Nodes;
 [Reentrant]
 [Immovable]
 internal sealed class NodeGrain(
-    NodeOptions node, NodeStorage storage, NodeReplicas replicas, LocalRanges local, AcceptorCalls calls, NodeHints hints, ConflictSearch conflicts, ClockWatch clocks, LiveNodes live)
-    : Grain, INodeGrain
+    NodeOptions node,
+    NodeStorage storage,
+    NodeReplicas replicas,
+    LocalRanges local,
+    AcceptorCalls calls,
+    NodeHints hints,
+    ConflictSearch conflicts,
+    ClockWatch clocks,
+    LiveNodes live,
+    MetaCache meta) : Grain, INodeGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
@@ -90,6 +99,8 @@ internal sealed class NodeGrain(
     public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report());
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
+
+    public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
 
     private MetaKnowledge Knowledge(MetaPlace place) => new(storage.Identity.DatabaseId, place.MetaRange)
     {

@@ -20,8 +20,9 @@ internal sealed class KeyValueStore(
 {
     public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (KeyLimits.Check(write.Key) is { } invalid)
-            return WriteResult.Failed(invalid);
+        var fence = new WriteFence(meta);
+        if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
+            return WriteResult.Failed(refused);
         var budget = new TimeBudget(time, timeout);
         var view = meta.Current;
         if (TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader) && !IsSystem(keyspace))
@@ -39,10 +40,10 @@ internal sealed class KeyValueStore(
             }
 
             if (result.Failure is not { Retryable: true, Code: not ErrorCode.Overloaded })
-                return attempts.Settle(result, out attempts) ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken);
+                return fence.Confirm(attempts.Settle(result, out attempts) ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken));
         }
 
-        return await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken);
+        return fence.Confirm(await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken));
     }
 
     /// <summary>Sends a write to whoever leads. A repetition never goes to a later keyspace of the same name, which does not know the earlier attempts.</summary>

@@ -22,6 +22,9 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
     {
         if (OneRequestTransaction.WhyNot(request, context) is { } invalid)
             return TransactResult.Failed(invalid);
+        var (fence, writes) = (new WriteFence(meta), request.Writes.Count > 0);
+        if (writes && fence.Refusal is { } fenced)
+            return TransactResult.Failed(fenced);
         var budget = new TimeBudget(time, timeout);
 
         // A view that is older than a keyspace would not see in how many ranges the transaction lies.
@@ -37,6 +40,8 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         if (result?.Failure is { Code: ErrorCode.InvalidRequest } && MayKeepExpiry(request))
             result = null; // it may be a leader of an earlier version: see RangeTransact.KeepsExpiry
         result ??= await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
+        if (writes && result.Committed)
+            result = fence.Confirm(result);
         TransactionInstruments.Answered(budget.Elapsed, result.Failure);
         return result;
     }

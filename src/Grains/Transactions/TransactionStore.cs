@@ -1,6 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Access;
@@ -15,7 +16,8 @@ namespace GrainDb.Grains.Transactions;
 /// of one whose node is gone is found by its id (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionStore(
-    CoordinatorContext context, OneRequestRuns runs, TransactionSearch search, LeaderSearch nodes, NodeOptions node, IGrainFactory grains, TimeProvider time) : ITransactionStore
+    CoordinatorContext context, OneRequestRuns runs, TransactionSearch search, LeaderSearch nodes, MetaCache meta, NodeOptions node, IGrainFactory grains, TimeProvider time)
+    : ITransactionStore
 {
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
@@ -79,6 +81,9 @@ internal sealed class TransactionStore(
     /// <remarks>Asked again a coordinator gives the same answer. When its node is gone there is soon one that did not begin the transaction; then the ranges tell.</remarks>
     public async Task<CommitResult> CommitAsync(TransactionId transaction, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var fence = new WriteFence(meta);
+        if (fence.Refusal is not null)
+            return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction }); // an earlier request may have committed it
         var budget = new TimeBudget(time, timeout);
         while (true)
         {
@@ -89,14 +94,14 @@ internal sealed class TransactionStore(
                 budget.Left,
                 cancellationToken);
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
-                return result;
+                return fence.Confirm(result);
 
             var isLost = failure.Code == ErrorCode.TransactionNotFound;
             var found = isLost
                 ? await search.FindLostAsync(transaction, budget.Left, cancellationToken)
                 : await search.FindDecisionAsync(transaction, budget.Left, cancellationToken);
             if (found is { Status: TransactionStatus.Committed })
-                return new CommitResult { CommitTimestamp = found.CommitTimestamp };
+                return fence.Confirm(new CommitResult { CommitTimestamp = found.CommitTimestamp });
             if (found is { Status: TransactionStatus.Aborted })
                 return CommitResult.Failed(Over(transaction));
             if (isLost)

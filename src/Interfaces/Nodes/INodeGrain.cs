@@ -87,4 +87,9 @@ public interface INodeGrain : IGrainWithStringKey
     /// <summary>Tells the sizes of this node's replicas. Does not open idle ones.</summary>
     [Alias("measure"), ResponseTimeout("00:00:05")]
     Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);
+
+    /// <summary>Refreshes the node's view of the meta range. After it returns, the node acts on every change that was made before the call.</summary>
+    /// <exception cref="GrainDbException">The node cannot read the meta range.</exception>
+    [Alias("refresh-view"), ResponseTimeout("00:00:05")]
+    Task RefreshViewAsync() => throw new NotSupportedException();
 }
