@@ -69,7 +69,8 @@ internal sealed class EventualReplacement(
         var planned = new PlannedReplica(range.Id, fresh.Id, RangeConfiguration.Unknown) { Conflict = partition.Keyspace.Conflict };
         if (storage.CreateReplicas(new ReplicaCreation(storage.Identity.Incarnation, [planned])) is { } refused)
             throw new InvalidOperationException(refused.Detail);
-        EventualHostLog.Replacing(logger, range.Id, old.Id, fresh.Id);
+        if (range.Replicas.Contains(old)) // else the partition moves here, and the old id only held its place
+            EventualHostLog.Replacing(logger, range.Id, old.Id, fresh.Id);
         ReplicaDescriptor[] WithFresh(ReplicaDescriptor[] replicas) => [.. replicas.Select(replica => replica == old ? fresh : replica)];
         var changed = MetaChange.Put(MetaRows.RangeKey(range.Id), range with { Generation = range.Generation + 1, Replicas = WithFresh(range.Replicas) });
         return snapshot.FindMove(range.Id) is { Incoming: { } incoming } move
