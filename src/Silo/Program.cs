@@ -3,6 +3,7 @@ using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Hosting;
+using GrainDb.Silo.Membership;
 
 if (Verbs.Match(args))
     return await Verbs.RunAsync(args);
@@ -21,6 +22,9 @@ try
             return WalTool.Inspect(directory, Console.Out);
         case Invocation.VerifyWal(var directory):
             return WalTool.Verify(directory, Console.Out);
+        case Invocation.Found(var where, var isMigration):
+            Founding.Run(where, isMigration, Console.Out, TimeProvider.System);
+            return ExitCode.Success;
         case Invocation.Serve serve:
             var configuration = ConfigurationSources.Load(serve);
             var options = EarlierDataDirectory.Resolve(ServerOptionsReader.Read(configuration, serve.Settings), Environment.CurrentDirectory, Console.Error);

@@ -1,9 +1,9 @@
-using System.Text;
 using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Exit;
+using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Access;
 
@@ -28,6 +28,13 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
     /// <returns>What to tell the operator.</returns>
     public async Task<string> AddAsync(string path, CancellationToken cancellationToken) =>
         !Path.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken) ? $"a new admin key is in {path}" : $"no new admin key was created, because {path} exists";
+
+    /// <summary>Stores a key whose secret the operator has already.</summary>
+    public async Task StoreAsync(ApiKey key, CancellationToken cancellationToken)
+    {
+        await RetryAsync(() => keys.TryAddAsync(key, stored => stored.Any(other => other.Id == key.Id), cancellationToken), cancellationToken);
+        await audit.EndAsync(await audit.BeginAsync("createApiKey", key.Name, by: null, address: null), StatusCodes.Status201Created, ApiKeysApi.Describe(key));
+    }
 
     private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
 
@@ -60,20 +67,9 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
     private async Task<ApiKey?> TryStoreAsync(string pending, string name, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
     {
         var (key, secret) = ApiKeySecret.Create(name, Role.Admin, time);
-        Write(pending, secret);
+        SecretFile.Write(pending, secret);
         syncDirectory(Path.GetDirectoryName(pending)!); // or a power cut could keep the key and lose its only secret
         return await RetryAsync(() => keys.TryAddAsync(key, unless, cancellationToken), cancellationToken) ? key : null;
-    }
-
-    private static void Write(string path, string secret)
-    {
-        File.Delete(path); // only a new file gets the mode, and is certainly no link
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using var file = new FileStream(path, options);
-        file.Write(Encoding.ASCII.GetBytes(secret + "\n"));
-        file.Flush(flushToDisk: true);
     }
 
     /// <summary>Waits for the meta range as long as the start of a node does: until the operator stops it. The node's log says what is missing.</summary>

@@ -1,17 +1,17 @@
 using System.Net.Security;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
+using GrainDb.Silo.Trust;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace GrainDb.Silo.Access;
 
 /// <summary>
-/// The operator's certificate, from PEM files. A new connection reads the files again, at most once a second. That costs an idle node nothing, and also notices
+/// The certificate for HTTPS, from PEM files. A new connection reads the files again, at most once a second. That costs an idle node nothing, and also notices
 /// a replaced link or directory, which a file watcher misses.
 /// </summary>
 internal sealed partial class HttpsCertificate
@@ -94,15 +94,7 @@ internal sealed partial class HttpsCertificate
 
     private (string Certificate, string Key) Read() => (File.ReadAllText(_certificatePath), File.ReadAllText(_keyPath));
 
-    private static SslStreamCertificateContext Parse((string Certificate, string Key) pem)
-    {
-        var certificate = X509Certificate2.CreateFromPem(pem.Certificate, pem.Key);
-        if (OperatingSystem.IsWindows()) // its TLS cannot use a key that is only in memory
-            certificate = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
-        var chain = new X509Certificate2Collection();
-        chain.ImportFromPem(pem.Certificate);
-        return SslStreamCertificateContext.Create(certificate, chain, offline: true);
-    }
+    private static SslStreamCertificateContext Parse((string Certificate, string Key) pem) => NodeCertificate.ToContext(pem.Certificate, pem.Key);
 
     private static bool IsOfFiles(Exception exception) => exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException;
 

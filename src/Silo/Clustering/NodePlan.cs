@@ -19,6 +19,9 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
     /// <summary>Whether the silo replaces one that this process has lost.</summary>
     public bool IsComeback { get; init; }
 
+    /// <summary>Gives the silo the cluster's own membership table; null with another one.</summary>
+    public Action<ISiloBuilder>? AddMembership { get; init; }
+
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
     /// <param name="options">The settings.</param>
     /// <param name="size">Of an embedded cluster; null for a single node.</param>

@@ -53,7 +53,7 @@ internal sealed partial class OneNodePerName(
             var known = await table.ReadAllAsync(CancellationToken.None);
             if (Others(known).FirstOrDefault() is not { } other)
             {
-                if (await table.InsertRowAsync(OwnRow(), known.Version.Next(), CancellationToken.None))
+                if (await table.InsertRowAsync(NewRow(self, time), known.Version.Next(), CancellationToken.None))
                     return;
                 continue; // another silo changed the table
             }
@@ -107,7 +107,7 @@ internal sealed partial class OneNodePerName(
     /// Orleans continues with the row that it finds. The status is <c>Created</c>, because others already call a silo that is <c>Joining</c>. Orleans writes
     /// that status when the silo can answer.
     /// </summary>
-    private MembershipEntry OwnRow() => new()
+    public static MembershipEntry NewRow(ILocalSiloDetails self, TimeProvider time) => new()
     {
         SiloAddress = self.SiloAddress,
         SiloName = self.Name,

@@ -60,7 +60,7 @@ public static class SiloClustering
             // Orleans counts this time from the start of the process, so on a busy host the others would declare a slow silo dead. Without it no silo waits
             // for long: one that gives up says so, and no other waits for one that was killed.
             options.EvictWhenMaxJoinAttemptTimeExceeded = false;
-            if (plan.Membership is not MembershipChoice.InDirectory)
+            if (plan.Membership is MembershipChoice.InPostgres or MembershipChoice.InRedis)
                 options.IAmAliveTablePublishTimeout = ExternalHeartbeat;
         });
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = ResponseTimeout);
@@ -101,11 +101,14 @@ public static class SiloClustering
             case MembershipChoice.InRedis(var connection):
                 silo.UseRedisClustering(options => options.ConfigurationOptions = RedisMembership.Options(connection));
                 break;
+            case MembershipChoice.Own when plan.AddMembership is { } add:
+                add(silo);
+                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(plan));
         }
 
-        AddOneNodePerName(silo.Services, isProcessKnown: plan.Membership is MembershipChoice.InDirectory);
+        WrapTable(silo.Services, plan.Membership);
     }
 
     /// <summary>Adds what a node needs to notice its loss and to join again. The nodes of an embedded cluster all begin anew, and no link lies between them.</summary>
@@ -120,8 +123,8 @@ public static class SiloClustering
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => ActivatorUtilities.CreateInstance<RejoinGate>(provider, TimeProvider.System));
     }
 
-    /// <summary>Wraps the membership table in <see cref="DetachableTable"/>, and that in <see cref="OneNodePerName"/>.</summary>
-    private static void AddOneNodePerName(IServiceCollection services, bool isProcessKnown)
+    /// <summary>Wraps the membership table in <see cref="DetachableTable"/>, and that in <see cref="OneNodePerName"/>. The cluster's own table guards the names itself.</summary>
+    private static void WrapTable(IServiceCollection services, MembershipChoice membership)
     {
         const string Inner = "inner";
         var table = services.Last(service => service.ServiceType == typeof(IMembershipTable));
@@ -135,9 +138,9 @@ public static class SiloClustering
             () => provider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot,
             provider.GetRequiredService<SiloLoss>()));
         services.AddSingleton<SiloCall>();
-        services.AddSingleton<IMembershipTable>(provider => new OneNodePerName(
+        services.AddSingleton<IMembershipTable>(provider => membership is MembershipChoice.Own ? provider.GetRequiredService<DetachableTable>() : new OneNodePerName(
             provider.GetRequiredService<DetachableTable>(),
-            isProcessKnown,
+            isProcessKnown: membership is MembershipChoice.InDirectory,
             provider.GetRequiredService<ILocalSiloDetails>(),
             provider.GetRequiredService<SiloCall>(),
             TimeProvider.System,

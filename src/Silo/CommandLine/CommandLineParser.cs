@@ -19,7 +19,21 @@ public static class CommandLineParser
             return new Invocation.ShowHelp();
         if (args is ["--version"])
             return new Invocation.ShowVersion();
-        return args is ["wal", ..] ? ParseWal(args) : ParseServe(args);
+        return args switch
+        {
+            ["wal", ..] => ParseWal(args),
+            ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data),
+            ["migrate-membership", ..] => ParseFounding(args, isMigration: true, Settings.Data, Settings.Node),
+            _ => ParseServe(args),
+        };
+    }
+
+    private static Invocation.Found ParseFounding(IReadOnlyList<string> args, bool isMigration, params Setting[] options)
+    {
+        var where = ParseServe([.. args.Skip(1)]);
+        return Settings.All.Except(options).FirstOrDefault(setting => where.Settings.ContainsKey(setting.Key)) is { } other
+            ? throw new StartRefusedException($"{args[0]} {other.Option}: takes only {string.Join(", ", options.Select(option => option.Option))} and {ConfigOption}")
+            : new Invocation.Found(where, isMigration);
     }
 
     private static Invocation ParseWal(IReadOnlyList<string> args)

@@ -18,7 +18,9 @@ public static class Usage
         {Options(SettingScope.Embedded)}
 
         One node per process:
-          graindb --node NAME --membership M --bootstrap A,B,C [options]
+          graindb init [--data DIR]                       once: prepares a new database
+          graindb --node NAME --advertise HOST [options]  the first node, in that directory
+          graindb --node NAME --advertise HOST --join HOST --token-file FILE [options]
         {Options(SettingScope.Node)}
 
         Both:
@@ -33,6 +35,7 @@ public static class Usage
           graindb wal inspect DIR   print the log in DIR
           graindb wal verify DIR    check the log in DIR
 
+          graindb migrate-membership --node NAME [--data DIR]   change a stopped database over to its own membership
           graindb --help | --version
 
         You can also give each setting in the GrainDb section of a configuration file, or in the environment (GrainDb__SiloPort=11111).

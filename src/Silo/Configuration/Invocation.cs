@@ -12,6 +12,11 @@ public abstract record Invocation
     /// <param name="ConfigFile">The file of <c>--config</c>.</param>
     public sealed record Serve(IReadOnlyDictionary<string, string> Settings, string? ConfigFile) : Invocation;
 
+    /// <summary>Prepare a new database, or change a node of an existing one over to the cluster's own membership.</summary>
+    /// <param name="Where">Names the data directory, and for a change the node.</param>
+    /// <param name="IsMigration">Whether the database exists.</param>
+    public sealed record Found(Serve Where, bool IsMigration) : Invocation;
+
     public sealed record InspectWal(string Directory) : Invocation;
 
     public sealed record VerifyWal(string Directory) : Invocation;

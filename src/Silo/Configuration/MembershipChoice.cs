@@ -10,6 +10,12 @@ public abstract record MembershipChoice
     /// <summary>The text of the setting, without secrets.</summary>
     public abstract string Redacted { get; }
 
+    /// <summary>The nodes keep the table themselves, and talk to each other over TLS.</summary>
+    public sealed record Own : MembershipChoice
+    {
+        public override string Redacted => "own";
+    }
+
     /// <summary>A directory that the processes of one host share.</summary>
     public sealed record InDirectory(string Directory) : MembershipChoice
     {

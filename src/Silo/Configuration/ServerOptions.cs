@@ -14,8 +14,8 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>Address and port of HTTP.</summary>
     public HttpBinding Http => Values.Get(Settings.Http);
 
-    /// <summary>Whether HTTP requests need an API key. They do on every address but those of loopback and of the network that the operator has opened.</summary>
-    public bool RequiresKeys => Values.Get(Settings.Auth) == "keys" || !(Http.IsLoopback || Values.Find(Settings.InsecureNetwork)?.Contains(Http.Address!) == true);
+    /// <summary>Whether HTTP requests need an API key. They do unless all addresses of the node are of loopback, or of the network that the operator has opened.</summary>
+    public bool RequiresKeys => Values.Get(Settings.Auth) == "keys" || !IsOpen(Http.Address) || !IsOpen(Values.Find(Settings.Advertise)?.Address);
 
     /// <summary>Whether health probes need no API key although other requests do.</summary>
     public bool HasOpenProbes => Values.Get(Settings.Probes) == "open";
@@ -24,7 +24,7 @@ public abstract record ServerOptions(SettingValues Values)
     public string? NewAdminKey => Values.Get(Settings.NewAdminKey);
 
     /// <summary>The PEM file of the certificate; null without HTTPS.</summary>
-    public string? TlsCertificate => Values.Get(Settings.TlsCertificate);
+    public virtual string? TlsCertificate => Values.Get(Settings.TlsCertificate);
 
     /// <summary>The PEM file of its private key; null if that is in the certificate's file.</summary>
     public string? TlsKey => Values.Get(Settings.TlsKey);
@@ -79,6 +79,8 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>The OpenTelemetry collector; null for none.</summary>
     public Uri? OtlpEndpoint => Values.Get(Settings.OtlpEndpoint);
 
+    private bool IsOpen(IPAddress? address) => address is null || IPAddress.IsLoopback(address) || Values.Find(Settings.InsecureNetwork)?.Contains(address) == true;
+
     private long Megabytes(Setting<int> setting) => (long)Values.Get(setting) << 20;
 }
 
@@ -94,8 +96,32 @@ public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Value
 /// <summary>One node runs in this process.</summary>
 public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Values)
 {
+    /// <summary>In the node's directory: its files for the cluster's own membership.</summary>
+    public const string ClusterDirectoryName = "cluster";
+
+    /// <summary>In that directory: the node's certificate and private key.</summary>
+    public const string CertificateFile = "node.pem";
+
     public string Name => Values.Get(Settings.Node);
-    public IPAddress Advertise => Values.Get(Settings.Advertise);
+    public IPAddress Advertise => Values.Get(Settings.Advertise).Address;
+    public string NodeDirectory => Path.Combine(DataDirectory, Name);
+    public string ClusterDirectory => Path.Combine(NodeDirectory, ClusterDirectoryName);
+
+    /// <summary>The operator's certificate, or else the one from the cluster's authority.</summary>
+    public override string? TlsCertificate => base.TlsCertificate ?? (Http.IsHttps ? Path.Combine(ClusterDirectory, CertificateFile) : null);
+
+    /// <summary>The names and addresses under which clients can reach this node over HTTPS.</summary>
+    public IReadOnlyList<string> CertificateHosts =>
+    [
+        .. new[] { Values.Get(Settings.Advertise).Name, Advertise.ToString(), Http.Host, "localhost", "127.0.0.1" }.Concat(AllowedHosts.Select(host => host.Trim('[', ']')))
+            .Except(["0.0.0.0", "::"], StringComparer.OrdinalIgnoreCase),
+    ];
+
+    /// <summary>Cluster ports of other nodes, as <c>HOST:PORT</c>.</summary>
+    public IReadOnlyList<string> Join => Values.Get(Settings.Join);
+
+    public string? TokenFile => Values.Get(Settings.TokenFile);
+    public int ClusterPort => Values.Get(Settings.ClusterPort);
 
     /// <summary>Private network on which the node serves without authentication; null for loopback only.</summary>
     public IPNetwork? InsecureNetwork => Values.Get(Settings.InsecureNetwork);
@@ -106,6 +132,8 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
     public IReadOnlyList<string> Bootstrap => Values.Get(Settings.Bootstrap);
     public string Region => Values.Get(Settings.Region);
     public double Weight => Values.Get(Settings.Weight);
+
+    public string ClusterAddress(int port) => Values.Get(Settings.Advertise).WithPort(port);
 }
 
 /// <summary>The format of log entries: a line of text or a JSON object.</summary>

@@ -31,6 +31,18 @@ public sealed class ServerOptionsReader
             : new SingleNodeOptions(reader.ReadAll(SettingScope.Node, SettingScope.Embedded, "not with --node"));
     }
 
+    /// <summary>Reads one setting that depends on no other.</summary>
+    /// <exception cref="StartRefusedException">It is invalid, or missing.</exception>
+    public static T Read<T>(IConfiguration configuration, IReadOnlyDictionary<string, string> commandLine, Setting<T> setting)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        ArgumentNullException.ThrowIfNull(setting);
+        var reader = new ServerOptionsReader(configuration.GetSection(Setting.Section), commandLine);
+        return reader.Text(setting) is null && setting.Default is null
+            ? throw new StartRefusedException($"{setting.Option}: required (or {Setting.Section}:{setting.Key})")
+            : (T)reader.Read(setting, SettingScope.Node, SettingValues.None)!;
+    }
+
     private void RefuseUnknown()
     {
         foreach (var child in _section.GetChildren())
@@ -53,9 +65,10 @@ public sealed class ServerOptionsReader
     private object? Read(Setting setting, SettingScope mode, SettingValues others)
     {
         var text = Text(setting)
+            ?? setting.DefaultFor?.Invoke(others)
             ?? (mode == SettingScope.Node ? setting.DefaultOfNode : null)
             ?? setting.Default
-            ?? throw new StartRefusedException($"{setting.Option}: required with --node (or {Setting.Section}:{setting.Key})");
+            ?? throw new StartRefusedException($"{setting.Option}: required with {Settings.Membership.Option} (or {Setting.Section}:{setting.Key})");
         try
         {
             return setting.Parse(new SettingText(text, _section.GetSection(setting.Key), others));

@@ -36,6 +36,9 @@ public abstract class Setting(string key, SettingScope scope)
     /// <summary>The default with one node per process, if it differs.</summary>
     public string? DefaultOfNode { get; init; }
 
+    /// <summary>The default where it depends on earlier settings. Null from it leaves the other defaults in force.</summary>
+    public Func<SettingValues, string?>? DefaultFor { get; init; }
+
     /// <summary>Whether the value can contain a password, so that errors must not repeat it.</summary>
     public bool MayBeSecret { get; init; }
 

@@ -10,6 +10,8 @@ internal static class SettingRules
     /// <summary>Longest host name (RFC 1035).</summary>
     public const int MaxHostLength = 255;
 
+    public const int DefaultClusterPort = 11112;
+
     private const int MaxNameLength = 64;
     private const int MaxAllowedHosts = 256;
     private const double MaxWeight = 1000;
@@ -58,6 +60,8 @@ internal static class SettingRules
 
     public static MembershipChoice MembershipTable(string text)
     {
+        if (text == "own")
+            return new MembershipChoice.Own();
         var colon = text.IndexOf(':', StringComparison.Ordinal);
         var rest = text[(colon + 1)..];
         return (colon < 0 || rest.Length == 0 ? "" : text[..colon]) switch
@@ -65,7 +69,7 @@ internal static class SettingRules
             "file" => new MembershipChoice.InDirectory(FullPath(rest)),
             "postgres" => new MembershipChoice.InPostgres(rest),
             "redis" => new MembershipChoice.InRedis(rest),
-            _ => throw new FormatException("must be file:DIR, postgres:CONNECTION or redis:CONNECTION"),
+            _ => throw new FormatException("must be own, file:DIR, postgres:CONNECTION or redis:CONNECTION"),
         };
     }
 
@@ -74,12 +78,20 @@ internal static class SettingRules
         : IPNetwork.TryParse(text, out var network) && Array.Exists(PrivateNetworks, wide => wide.PrefixLength <= network.PrefixLength && wide.Contains(network.BaseAddress)) ? network
         : throw new FormatException($"must be a network within {string.Join(", ", PrivateNetworks)}, as in 10.0.0.0/24");
 
-    public static IPAddress OwnAddress(string text, IPNetwork? insecure)
+    /// <param name="text">An address, or a name that is resolved now.</param>
+    /// <param name="insecure">The network that the operator has opened.</param>
+    /// <param name="hasTls">Whether the ports of the node check who calls.</param>
+    public static OwnHost OwnAddress(string text, IPNetwork? insecure, bool hasTls)
     {
-        if (!IPAddress.TryParse(text, out var address))
-            throw new FormatException("must be an IP address");
-        return MayServeOn(address, insecure) ? address : throw OutsideOf(insecure);
+        var host = OwnHost.Resolve(text);
+        return hasTls || MayServeOn(host.Address, insecure) ? host : throw OutsideOf(insecure);
     }
+
+    /// <summary>Parses <c>HOST[:PORT]</c>, separated by commas. Names stay names, so they are resolved at each attempt.</summary>
+    public static IReadOnlyList<string> ClusterAddresses(string text) => text.Length == 0 ? [] : [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ClusterAddress).Distinct()];
+
+    /// <summary>Refuses a setting that the others leave without effect.</summary>
+    public static IReadOnlyList<string> Unused(SettingText text, string why) => text.Value.Length == 0 ? [] : throw new FormatException(why);
 
     public static HttpBinding HttpAddress(string text)
     {
@@ -124,8 +136,17 @@ internal static class SettingRules
         : throw new FormatException("must be an http:// or https:// URL");
 
     /// <summary>Names become names of directories, so they cannot begin with a dot.</summary>
-    private static bool IsName(string text) =>
+    public static bool IsName(string text) =>
         text.Length is > 0 and <= MaxNameLength && text[0] != '.' && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+
+    private static string ClusterAddress(string text)
+    {
+        var host = !text.StartsWith('[') && Uri.CheckHostName(text) == UriHostNameType.IPv6 ? $"[{text}]" : text;
+        return Uri.TryCreate($"graindb://{host}", UriKind.Absolute, out var uri) && uri is { PathAndQuery: "/", Fragment: "", UserInfo: "", Port: not 0 }
+            && Uri.CheckHostName(uri.IdnHost) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
+            ? $"{uri.Host}:{(uri.Port < 0 ? DefaultClusterPort : uri.Port)}"
+            : throw new FormatException("must be host names or addresses, each with or without its cluster port, separated by commas, as in db1,10.0.0.2:11112");
+    }
 
     private static bool MayServeOn(IPAddress address, IPNetwork? insecure) => IPAddress.IsLoopback(address) || insecure?.Contains(address) == true;
 

@@ -13,6 +13,8 @@ namespace GrainDb.Silo.Configuration;
 /// </summary>
 public static class Settings
 {
+    private const string OnlyOwn = "only for the cluster's own membership, so not with --membership file:, postgres: or redis:";
+
     public static readonly Setting<int> Nodes = new("Nodes", SettingScope.Embedded, Integer(1, 16))
     {
         Option = "--nodes",
@@ -42,15 +44,46 @@ public static class Settings
         Placeholder = "M",
         MayBeSecret = true,
         Format = membership => membership.Redacted,
-        Help = "file:DIR | postgres:CONNECTION | redis:CONNECTION",
+        Default = "own",
+        Help = "own | file:DIR | postgres:CONNECTION | redis:CONNECTION",
     };
 
-    public static readonly Setting<IReadOnlyList<string>> Bootstrap = new("Bootstrap", SettingScope.Node, text => BootstrapNodes(text.Value))
+    public static readonly Setting<IReadOnlyList<string>> Bootstrap =
+        new("Bootstrap", SettingScope.Node, text => !IsOwn(text.Others) ? BootstrapNodes(text.Value) : Unused(text, "needs --membership with file:, postgres: or redis:"))
+        {
+            Option = "--bootstrap",
+            Placeholder = "A,B,C",
+            DefaultFor = others => IsOwn(others) ? "" : null,
+            Format = Joined,
+            Help = "with file:, postgres: or redis: the 1, 3, 5 or 7 nodes that create the database; the same list on every node",
+        };
+
+    public static readonly Setting<IReadOnlyList<string>> Join =
+        new("Join", SettingScope.Node, text => IsOwn(text.Others) ? ClusterAddresses(text.Value) : Unused(text, OnlyOwn))
+        {
+            Option = "--join",
+            Placeholder = "HOST[:PORT],...",
+            Default = "",
+            Format = Joined,
+            Help = "one or more nodes of the cluster to join",
+        };
+
+    public static readonly Setting<string?> TokenFile =
+        new("TokenFile", SettingScope.Node, text => IsOwn(text.Others) ? OptionalFile(text.Value) : Unused(text, OnlyOwn).SingleOrDefault())
+        {
+            Option = "--token-file",
+            Placeholder = "FILE",
+            Default = "",
+            MayBeSecret = true,
+            Help = "file with a join token; needed until the node has joined",
+        };
+
+    public static readonly Setting<int> ClusterPort = new("ClusterPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
     {
-        Option = "--bootstrap",
-        Placeholder = "A,B,C",
-        Format = Joined,
-        Help = "1, 3, 5 or 7 nodes with the first replicas of the meta range; the same list on every node",
+        Option = "--cluster-port",
+        Placeholder = "PORT",
+        Default = $"{DefaultClusterPort}",
+        Help = "port for joining and for the cluster's own membership, 0 for any free one",
     };
 
     public static readonly Setting<IPNetwork?> InsecureNetwork = new("InsecureNetwork", SettingScope.Node, text => PrivateNetwork(text.Value))
@@ -67,16 +100,17 @@ public static class Settings
         Placeholder = "URL",
         Default = "http://localhost:8080",
         DefaultOfNode = "http://127.0.0.1:8080",
+        DefaultFor = others => IsOwn(others) && others.Get(Advertise!).Address is var own && !IPAddress.IsLoopback(own) ? $"https://{new IPEndPoint(own, 8080)}" : null,
         Format = http => http.Url,
-        Help = "address of the HTTP API, http:// or https://; off loopback it requires API keys",
+        Help = "address of the HTTP API, http:// or https://; off loopback it requires API keys. With the\ncluster's own membership and --advertise off loopback it is https://ADVERTISE:8080",
     };
 
-    public static readonly Setting<string?> TlsCertificate = new("TlsCertificate", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: true))
+    public static readonly Setting<string?> TlsCertificate = new("TlsCertificate", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: !IsOwn(text.Others)))
     {
         Option = "--tls-cert",
         Placeholder = "FILE",
         Default = "",
-        Help = "certificate and chain for HTTPS, as PEM; read again when it changes",
+        Help = "certificate and chain for HTTPS, as PEM, in place of the cluster's; read again when it changes",
     };
 
     public static readonly Setting<string?> TlsKey = new("TlsKey", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: false))
@@ -120,12 +154,13 @@ public static class Settings
         Help = "further host names of this server, as in db.internal,*.db.example",
     };
 
-    public static readonly Setting<IPAddress> Advertise = new("Advertise", SettingScope.Node, text => OwnAddress(text.Value, text.Others.Find(InsecureNetwork)))
+    public static readonly Setting<OwnHost> Advertise = new("Advertise", SettingScope.Node, text => OwnAddress(text.Value, text.Others.Find(InsecureNetwork), IsOwn(text.Others)))
     {
         Option = "--advertise",
-        Placeholder = "ADDRESS",
+        Placeholder = "HOST",
         Default = "127.0.0.1",
-        Help = "address of this node for other nodes; loopback, or of --insecure-network",
+        Format = host => host.Name,
+        Help = "address or name of this host for other nodes; with file:, postgres: or redis: only loopback,\nor in --insecure-network",
     };
 
     public static readonly Setting<int> SiloPort = new("SiloPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
@@ -262,11 +297,13 @@ public static class Settings
     /// <summary>All settings. The parser of a setting can use the values of those before it.</summary>
     public static readonly IReadOnlyList<Setting> All =
     [
-        Nodes, Data, Node, Membership, Bootstrap, InsecureNetwork, Http, AllowedHosts, Advertise, SiloPort, GatewayPort, Region, Weight, ClusterId,
+        Nodes, Data, Node, Membership, Bootstrap, Join, TokenFile, InsecureNetwork, Advertise, Http, AllowedHosts, SiloPort, GatewayPort, ClusterPort, Region, Weight, ClusterId,
         TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
         SagaRetentionHours, DeadNodeMinutes, StaleKeySeconds, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
     ];
+
+    private static bool IsOwn(SettingValues values) => values.Find(Membership) is MembershipChoice.Own;
 
     private static string Joined(IEnumerable<string> names) => string.Join(',', names);
 }

@@ -2,6 +2,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Membership.Files;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -10,7 +11,10 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
 {
     private readonly Lock _gate = new();
     private readonly HashSet<string> _announced = [];
-    private bool _needsKey = options.RequiresKeys || options.NewAdminKey is not null;
+    private bool _needsKey = true;
+
+    /// <summary>The node's files of the cluster's own membership; null with another one.</summary>
+    public ClusterDirectory? Cluster { get; set; }
 
     /// <summary>Whether any node has been ready. Before that there are no clients, so there is nothing to drain.</summary>
     public bool HasAny
@@ -25,7 +29,7 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
     /// <summary>Completes when all nodes are ready.</summary>
     public async Task AnnounceAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
     {
-        if (_needsKey)
+        if (_needsKey && (options.RequiresKeys || options.NewAdminKey is not null || Cluster is not null))
             await ProvideAdminKeyAsync(nodes[0], cancellationToken);
         _needsKey = false;
         await Task.WhenAll(nodes.Select(node => AnnounceAsync(node, cancellationToken)));
@@ -38,9 +42,17 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         var file = new AdminKeyFile(
             node.Services.GetRequiredService<IApiKeyStore>(), node.Services.GetRequiredService<IAuditLog>(), node.Name, new NativeFileSystem().SyncDirectory, time);
         var directory = options is EmbeddedOptions ? options.DataDirectory : Path.Combine(options.DataDirectory, node.Name); // nodes can share a data directory
+        if (Cluster?.FirstKey is { } first)
+        {
+            await file.StoreAsync(first, cancellationToken);
+            Cluster.FirstKey = null;
+        }
+
         if (options.NewAdminKey is { } path)
             await errors.WriteLineAsync($"graindb: {await file.AddAsync(path, cancellationToken)}");
-        if (options.RequiresKeys)
+        if (options.RequiresKeys && Cluster?.Origin?.Founder is not null)
+            await errors.WriteLineAsync("graindb: requests need an API key; `graindb init` wrote the first admin key");
+        else if (options.RequiresKeys)
             await errors.WriteLineAsync($"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}");
     }
 

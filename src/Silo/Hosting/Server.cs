@@ -6,6 +6,7 @@ using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Health;
+using GrainDb.Silo.Membership;
 using GrainDb.Silo.Telemetry;
 
 namespace GrainDb.Silo.Hosting;
@@ -35,6 +36,10 @@ public sealed class Server : IAsyncDisposable
     private FileLock? _dataLock;
     private EmbeddedSize? _size;
     private HttpFront? _front;
+    private ILoggerFactory? _memberLogs;
+
+    /// <summary>Null unless the cluster has its own membership.</summary>
+    private GroupMember? _member;
 
     /// <summary>The current hosts; null between two groups.</summary>
     private NodeGroup? _group;
@@ -68,17 +73,25 @@ public sealed class Server : IAsyncDisposable
         if (_options is SingleNodeOptions { Membership: var membership })
             await MembershipServer.PrepareAsync(membership, MembershipServer.Patience);
         await _errors.WriteLineAsync(_options.Values.Describe());
-        if (_options is SingleNodeOptions { InsecureNetwork: { } network })
+        if (_options is SingleNodeOptions { InsecureNetwork: { } network } open && !(open.RequiresKeys && open.Membership is MembershipChoice.Own))
             await _errors.WriteLineAsync($"graindb: WARNING: this node serves the network {network} without authentication: "
                 + "every machine there can read and change all data" + (_options.RequiresKeys ? " through the silo and gateway ports, which API keys do not protect" : ""));
         if (_options is { RequiresKeys: true, Http: { IsLoopback: false, IsHttps: false } })
             await _errors.WriteLineAsync($"graindb: WARNING: API keys and data cross the network unencrypted; use https:// with {Settings.TlsCertificate.Option}");
         if (CollectorSettings.Read(_configuration, _options.OtlpEndpoint).Problem is { } problem)
             await _errors.WriteLineAsync($"graindb: WARNING: {problem}");
-        var plans = NodePlan.For(_options, _size);
-        _front = new HttpFront(_options, _configuration, _time, _start, _readiness);
         using var stopping = shutdown.Token.Register(_stopping.Start);
-        return await ServeAsync(plans, _front, shutdown);
+        try
+        {
+            var plans = await PlanAsync(shutdown.Token);
+            _front = new HttpFront(_options, _configuration, _time, _start, _readiness);
+            return await ServeAsync(plans, _front, shutdown);
+        }
+        catch (OperationCanceledException) when (shutdown.Token.IsCancellationRequested && !_readyLines.HasAny)
+        {
+            await _errors.WriteLineAsync("graindb: stopped before it had joined its cluster");
+            return ExitCode.Success;
+        }
     }
 
     /// <summary>Does not dispose hosts that have not stopped, because disposing services in use would crash the process. They end with the process.</summary>
@@ -88,7 +101,20 @@ public sealed class Server : IAsyncDisposable
             await _group.DisposeAsync();
         if (!_abandoned && _front is not null)
             await _front.DisposeAsync();
+        if (_member is not null)
+            await _member.DisposeAsync(); // last, because a silo that stops writes its row, and other nodes may need this one's vote for theirs
+        _memberLogs?.Dispose();
         _dataLock?.Dispose();
+    }
+
+    /// <summary>With the cluster's own membership this waits until the node has a certificate.</summary>
+    private async Task<IReadOnlyList<NodePlan>> PlanAsync(CancellationToken shutdown)
+    {
+        if (_options is not SingleNodeOptions { Membership: MembershipChoice.Own } node)
+            return NodePlan.For(_options, _size);
+        _memberLogs = LoggerFactory.Create(logging => logging.AddProcessLogging(_options, _configuration, _start));
+        _readyLines.Cluster = (_member = await GroupMember.StartAsync(node, TimeProvider.System, _memberLogs, shutdown)).Directory;
+        return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }
 
     /// <summary>Runs one group of hosts after the other, until the process is asked to stop.</summary>
@@ -137,8 +163,10 @@ public sealed class Server : IAsyncDisposable
         return group;
     }
 
-    private static async Task StartAsync(NodeGroup group, StartPhase start)
+    private async Task StartAsync(NodeGroup group, StartPhase start)
     {
+        if (_member is not null && start == _start)
+            await _member.JoinAsync(); // a silo could not be stopped while it waits for a majority
         await group.StartAsync();
         start.End();
     }
@@ -254,6 +282,9 @@ public sealed class Server : IAsyncDisposable
                     FreePorts.RequireFree(Settings.SiloPort.Option!, node.Advertise, node.SiloPort);
                 if (node.GatewayPort != 0)
                     FreePorts.RequireFree(Settings.GatewayPort.Option!, node.Advertise, node.GatewayPort);
+                if (node is { Membership: MembershipChoice.Own, ClusterPort: not 0 })
+                    FreePorts.RequireFree(Settings.ClusterPort.Option!, node.Advertise, node.ClusterPort);
+                Founding.RequireSameMembership(node);
                 if (node.Membership is MembershipChoice.InDirectory(var directory))
                     DataDirectories.RequireUsable(Settings.Membership.Option!, directory);
                 break;

@@ -13,7 +13,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     private readonly List<string> _earlierLogs = [];
     private GrainDbProcess? _process;
 
-    public ClusterNode(int number, INodeNetwork network, string workingDirectory, string clusterId, string bootstrap)
+    public ClusterNode(int number, INodeNetwork network, string workingDirectory, string clusterId, IReadOnlyList<string> membership)
     {
         _network = network;
         _workingDirectory = workingDirectory;
@@ -28,8 +28,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             "--gateway-port", network.TakePort().ToString(CultureInfo.InvariantCulture),
             "--advertise", network.AddressOf(number),
             "--data", DataRoot,
-            "--membership", $"file:{Path.Combine(workingDirectory, "cluster")}",
-            "--bootstrap", bootstrap,
+            .. membership,
             "--cluster-id", clusterId,
             .. network.Options,
         ];

@@ -23,7 +23,7 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     private readonly INodeNetwork _network;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graindb-faults-");
-    private readonly string _bootstrap;
+    private readonly MembershipOptions _membership;
     private readonly List<ClusterNode> _gone = [];
     private readonly HttpClient _polling = new() { Timeout = QuestionPatience };
     private IReadOnlyList<ClusterNode> _nodes;
@@ -31,7 +31,7 @@ internal sealed class FaultCluster : IAsyncDisposable
     private FaultCluster(int nodes, INodeNetwork network)
     {
         _network = network;
-        _bootstrap = string.Join(',', Enumerable.Range(1, nodes).Select(number => $"node{number}"));
+        _membership = new MembershipOptions(nodes, network, _directory.FullName);
         _nodes = [.. Enumerable.Range(1, nodes).Select(Place)];
     }
 
@@ -52,12 +52,13 @@ internal sealed class FaultCluster : IAsyncDisposable
         try
         {
             foreach (var node in cluster.Nodes)
-            {
                 prepare?.Invoke(node);
+            await cluster._membership.InitAsync(cluster.Nodes[0], cancellationToken);
+            foreach (var node in cluster.Nodes)
                 node.Start();
-            }
-
             await cluster.ReadyAsync(cancellationToken);
+            if (cluster._membership.IsOwn)
+                await cluster.GrownAsync(cancellationToken);
             await cluster.CreateKeyspaceAsync(cancellationToken);
             return cluster;
         }
@@ -223,7 +224,20 @@ internal sealed class FaultCluster : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    private ClusterNode Place(int number) => new(number, _network, _directory.FullName, _directory.Name, _bootstrap);
+    /// <summary>A database from <c>init</c> begins on one node. Waits until all its ranges have their replicas, and no move is left.</summary>
+    private async Task GrownAsync(CancellationToken cancellationToken)
+    {
+        var waited = System.Diagnostics.Stopwatch.StartNew();
+        while ((await AskAsync<AllRangesSight>(Nodes[0], "/v1/ranges", cancellationToken))?.Have(ReplicationFactor) != true
+            || (await AskAsync<OperationSightList>(Nodes[0], "/v1/operations", cancellationToken))?.Operations.All(operation => operation.State != "running") != true)
+        {
+            if (waited.Elapsed > Hanging.Limit)
+                throw new TimeoutException($"the ranges do not get {ReplicationFactor} replicas: {Nodes[0].Log}");
+            await Task.Delay(200, cancellationToken); // between two questions to other processes
+        }
+    }
+
+    private ClusterNode Place(int number) => new(number, _network, _directory.FullName, _directory.Name, _membership.Of(number));
 
     private async Task<T?> AskAsync<T>(ClusterNode through, string path, CancellationToken cancellationToken)
         where T : class

@@ -17,6 +17,12 @@ internal sealed record ReplicaSight(string Node, string Role, string State, ulon
 /// <summary>The answer.</summary>
 internal sealed record RangeSightList(IReadOnlyList<RangeSight> Ranges);
 
+/// <summary>The same answer for all keyspaces. Idle and eventual ranges lack most members of a <see cref="RangeSight"/>.</summary>
+internal sealed record AllRangesSight(IReadOnlyList<System.Text.Json.JsonElement> Ranges)
+{
+    public bool Have(int replicas) => Ranges.All(range => range.GetProperty("replicas").GetArrayLength() == replicas);
+}
+
 /// <summary>A node as <c>GET /v1/nodes</c> shows it.</summary>
 internal sealed record NodeSight(string Name, bool Live);
 

@@ -112,6 +112,23 @@ public sealed class ServerOptionsReaderTests
         Assert.Equal(IPAddress.Loopback, Assert.IsType<SingleNodeOptions>(Read([.. OneNode, "--insecure-network", "fc00:1::/64"])).Advertise);
     }
 
+    [Theory]
+    [InlineData("--advertise 127.0.0.1", "http://127.0.0.1:8080", false)]
+    [InlineData("--advertise localhost", "http://127.0.0.1:8080", false)]
+    [InlineData("--advertise 10.0.0.1", "https://10.0.0.1:8080", true)]
+    [InlineData("--advertise 2001:db8::1", "https://[2001:db8::1]:8080", true)]
+    [InlineData("--advertise 10.0.0.1 --http http://127.0.0.1:1", "http://127.0.0.1:1", true)]
+    public void With_its_own_membership_a_node_off_loopback_is_closed_by_default(string arguments, string url, bool requiresKeys)
+    {
+        var options = Read(["--node", "a", .. arguments.Split(' ')]);
+        Assert.Equal((url, requiresKeys), (options.Http.Url, options.RequiresKeys));
+    }
+
+    [Fact]
+    public void Nodes_to_join_keep_their_names_and_get_the_default_port() => Assert.Equal(
+        ["db1.internal:11112", "10.0.0.2:7", "[fc00::1]:11112", "[fc00::2]:9"],
+        Assert.IsType<SingleNodeOptions>(Read(["--node", "a", "--join", "db1.internal, 10.0.0.2:7,fc00::1,[fc00::2]:9"])).Join);
+
     [Fact]
     public void The_command_line_wins_over_the_configuration()
     {
@@ -135,6 +152,8 @@ public sealed class ServerOptionsReaderTests
     {
         get
         {
+            const string Hosts = "must be host names or addresses, each with or without its cluster port, separated by commas, as in db1,10.0.0.2:11112";
+            const string OnlyOwn = "only for the cluster's own membership, so not with --membership file:, postgres: or redis:";
             const string Name = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";
             const string Private = "must be a network within 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, fc00::/7, as in 10.0.0.0/24";
             const string Loopback = "the silo and gateway ports have no authentication, so they listen only on loopback addresses and on those of --insecure-network";
@@ -161,15 +180,19 @@ public sealed class ServerOptionsReaderTests
                 { ["--silo-port", "1"], "--silo-port: only with --node" },
                 { ["--region", "eu"], "--region: only with --node" },
                 { [.. OneNode, "--nodes", "3"], "--nodes: not with --node" },
-                { ["--node", "a", "--bootstrap", "a"], "--membership: required with --node (or GrainDb:Membership)" },
-                { ["--node", "a", "--membership", "file:/m"], "--bootstrap: required with --node (or GrainDb:Bootstrap)" },
+                { ["--node", "a", "--bootstrap", "a"], "--bootstrap a: needs --membership with file:, postgres: or redis:" },
+                { ["--node", "a", "--advertise", "0.0.0.0"], "--advertise 0.0.0.0: must be the one address at which other nodes reach this one" },
+                { ["--node", "a", "--join", "https://b"], $"--join https://b: {Hosts}" },
+                { ["--node", "a", "--join", "b:70000"], $"--join b:70000: {Hosts}" },
+                { ["--node", "a", "--membership", "file:/m", "--bootstrap", "a", "--join", "b"], $"--join b: {OnlyOwn}" },
+                { ["--node", "a", "--membership", "file:/m"], "--bootstrap: required with --membership (or GrainDb:Bootstrap)" },
                 { ["--node", "a/b"], $"--node a/b: {Name}" },
                 { ["--node", ".."], $"--node ..: {Name}" },
                 { ["--node", ""], $"--node '': {Name}" },
                 { ["--node", new string('x', 65)], $"--node {new string('x', 65)}: {Name}" },
                 { [.. OneNode, "--silo-port", "65536"], "--silo-port 65536: must be a whole number from 0 to 65535" },
                 { [.. OneNode, "--gateway-port", "x"], "--gateway-port x: must be a whole number from 0 to 65535" },
-                { [.. OneNode, "--advertise", "here"], "--advertise here: must be an IP address" },
+                { [.. OneNode, "--advertise", "a:b"], "--advertise a:b: must be an IP address or a host name" },
                 { [.. OneNode, "--advertise", "10.0.0.1"], $"--advertise 10.0.0.1: {Loopback}" },
                 { [.. OneNode, "--insecure-network", "10.0.0.0/24", "--advertise", "10.0.1.1"], $"--advertise 10.0.1.1: {Loopback} 10.0.0.0/24" },
                 { [.. OneNode, "--insecure-network", "0.0.0.0/0"], $"--insecure-network 0.0.0.0/0: {Private}" },
@@ -188,8 +211,8 @@ public sealed class ServerOptionsReaderTests
                 { ["--node", "a", "--membership", "file:/m", "--bootstrap", "a,b,a"], "--bootstrap a,b,a: must name each node once" },
                 { ["--node", "a", "--membership", "file:/m", "--bootstrap", "a,b"], "--bootstrap a,b: must name an odd number of nodes, at most 7" },
                 { ["--node", "a", "--membership", "file:/m", "--bootstrap", "a,b,c,d,e,f,g,h,i"], "--bootstrap a,b,c,d,e,f,g,h,i: must name an odd number of nodes, at most 7" },
-                { ["--node", "a", "--bootstrap", "a", "--membership", "file:"], "--membership: must be file:DIR, postgres:CONNECTION or redis:CONNECTION" },
-                { ["--node", "a", "--bootstrap", "a", "--membership", "pg:Password=secret"], "--membership: must be file:DIR, postgres:CONNECTION or redis:CONNECTION" },
+                { ["--node", "a", "--bootstrap", "a", "--membership", "file:"], "--membership: must be own, file:DIR, postgres:CONNECTION or redis:CONNECTION" },
+                { ["--node", "a", "--bootstrap", "a", "--membership", "pg:Password=secret"], "--membership: must be own, file:DIR, postgres:CONNECTION or redis:CONNECTION" },
             };
         }
     }

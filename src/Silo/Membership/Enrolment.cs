@@ -1,0 +1,137 @@
+using System.Security.Cryptography;
+using GrainDb.Engine.Time;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Exit;
+using GrainDb.Silo.Membership.Files;
+using GrainDb.Silo.Membership.Leading;
+using GrainDb.Silo.Membership.Wire;
+using GrainDb.Silo.Trust;
+
+namespace GrainDb.Silo.Membership;
+
+/// <summary>
+/// Provides a starting node with a valid certificate: the one that it has, one that it signs itself as the first node, or one for its join token. A newcomer
+/// (1) asks an address of <c>--join</c> for the cluster's authority, (2) compares it with the fingerprint in its token, and only then (3) sends the token and a
+/// public key, over a connection that this authority vouches for.
+/// </summary>
+internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterDirectory directory, TimeProvider time, ILogger logger)
+{
+    private const int MaxTokenFileBytes = 4096;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ComplaintInterval = TimeSpan.FromSeconds(30);
+
+    private readonly NameWait _name = new(time);
+
+    /// <summary>Waits as long as no node of the cluster answers.</summary>
+    /// <exception cref="StartRefusedException">The node cannot join with these settings.</exception>
+    public async Task<NodeCertificate> RunAsync(CancellationToken stopping)
+    {
+        if (directory.Founding is { } founding)
+            return Found(founding);
+        var known = directory.Certificate;
+        if (known is not null && known.Node != self.Node)
+            throw new StartRefusedException($"{directory.Path} belongs to node '{known.Node}', not to '{self.Node}'");
+        if (known is not null && known.End > time.GetUtcNow())
+            return known;
+        if (options.TokenFile is null || (options.Join.Count == 0 && known is null))
+            throw new StartRefusedException(WhyNot(options, known));
+        var untilComplaint = new TimeBudget(time, TimeSpan.FromSeconds(2));
+        while (true)
+        {
+            var (certificate, problem) = await TryJoinAsync(known is null ? null : directory.Authority, stopping);
+            if (certificate is not null)
+                return certificate;
+            if (untilComplaint.IsOver)
+            {
+                untilComplaint = new TimeBudget(time, ComplaintInterval);
+                MembershipLog.WaitingToJoin(logger, problem);
+            }
+
+            await Task.Delay(Pause, time, stopping);
+        }
+    }
+
+    /// <summary>What a node needs that has no valid certificate and cannot ask for one.</summary>
+    public static string WhyNot(SingleNodeOptions options, NodeCertificate? ended)
+    {
+        var join = $"{Settings.Join.Option} and {Settings.TokenFile.Option}";
+        return ended is not null ? $"the certificate of node {options.Name} ended on {ended.End.UtcDateTime:u}; if the clock is right, start it with {join}"
+            : Founding.HasData(options.NodeDirectory) ? $"node {options.Name} has data, but no membership: give {Settings.Membership.Option} as before, "
+                + $"or change the database over with `graindb migrate-membership` on one node and {join} on the others"
+            : $"node {options.Name} belongs to no cluster: run `graindb init` for a new database, or give {join}, or {Settings.Membership.Option}";
+    }
+
+    private NodeCertificate Found(ClusterRecord founding)
+    {
+        var founder = directory.FirstKey is null ? null : self.Node;
+        (directory.Founding, directory.Origin) = (founding with { Founder = founder }, new Origin(founder));
+        using var key = Authority.NewKey();
+        return directory.Certificate = NodeCertificate.Of(founding.Authority.Issue(self.Node, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, time.GetUtcNow()), key);
+    }
+
+    /// <param name="ownAuthority">The authority of a node whose certificate has ended. Such a node joins no other cluster.</param>
+    /// <param name="stopping">The process ends.</param>
+    private async Task<(NodeCertificate? Certificate, string Problem)> TryJoinAsync(string? ownAuthority, CancellationToken stopping)
+    {
+        if (ReadToken() is not { } token)
+            return (null, $"{options.TokenFile} is missing or empty");
+        if (ownAuthority is not null && Authority.FingerprintOf(ownAuthority) != token.Fingerprint)
+            throw new StartRefusedException($"{Settings.TokenFile.Option} {options.TokenFile}: the token is of another cluster than {directory.Path}");
+        using var anybody = ClusterClient.Unchecked();
+        var addresses = options.Join.Union((directory.Addresses ?? []).Select(entry => entry.Address), StringComparer.Ordinal).Where(address => address != self.Address).ToList();
+        var answers = await Task.WhenAll(addresses.Select(address => anybody.TryAsync(address, Calls.Authority, "", stopping)));
+        var problems = new List<string>();
+        foreach (var (address, (authority, silence)) in addresses.Zip(answers))
+        {
+            var (certificate, problem) = authority is null ? (null, silence)
+                : IsNamedBy(token, authority) ? await TryJoinAsync(address, authority, token, stopping)
+                : (null, "it is of another cluster than the token");
+            if (certificate is not null)
+                return (certificate, "");
+            problems.Add($"{address}: {problem}");
+        }
+
+        if (answers.Length > 0 && answers.All(answer => answer.Answer is { } authority && !IsNamedBy(token, authority)))
+            throw new StartRefusedException($"{Settings.TokenFile.Option} {options.TokenFile}: the token is of another cluster than {string.Join(", ", addresses)}; it was not sent");
+        return (null, problems.Count == 0 ? $"{Settings.Join.Option} names no other node" : string.Join("; ", problems));
+    }
+
+    private async Task<(NodeCertificate? Certificate, string Problem)> TryJoinAsync(string address, string authority, JoinToken token, CancellationToken stopping)
+    {
+        using var key = Authority.NewKey();
+        using var cluster = ClusterClient.Of(new ClusterTrust(authority), own: null);
+        var (answer, problem) = await cluster.TryAsync(address, Calls.Join, new(self, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, token.Text), stopping);
+        if (answer is null || !_name.IsDone(answer.Verdict))
+            return (null, answer?.Verdict.Reason ?? problem);
+
+        // Only the certificate that the fingerprint vouches for is kept, not what else the text may contain.
+        using var vouched = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPem(authority);
+        (directory.Authority, directory.Origin, directory.Addresses) = (vouched.ExportCertificatePem() + "\n", new Origin(answer.Founder), answer.Addresses);
+        return (directory.Certificate = NodeCertificate.Of(answer.Certificate!, key), "");
+    }
+
+    private static bool IsNamedBy(JoinToken token, string authority)
+    {
+        try
+        {
+            return Authority.FingerprintOf(authority) == token.Fingerprint;
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Null while the file is missing or empty: it may be on its way to this host. A byte-order mark chooses the encoding.</summary>
+    private JoinToken? ReadToken()
+    {
+        if (!Path.Exists(options.TokenFile))
+            return null;
+        using var reader = new StreamReader(options.TokenFile);
+        var text = new char[MaxTokenFileBytes];
+        var length = reader.ReadBlock(text);
+        return length == 0 ? null : JoinToken.Parse(new string(text, 0, length))
+            ?? throw new StartRefusedException($"{Settings.TokenFile.Option} {options.TokenFile}: holds no join token; that is one line which begins with gdbjoin_");
+    }
+}

@@ -1,0 +1,30 @@
+using GrainDb.Silo.Clustering;
+using GrainDb.Silo.Trust;
+
+namespace GrainDb.Silo.Membership.Files;
+
+/// <summary>The one value that the membership group keeps. See docs/formats/cluster.md.</summary>
+/// <param name="Format">Version of the format.</param>
+/// <param name="Founder">The node that created the database; null if the database is older than its group.</param>
+/// <param name="Authority">Signs the certificates of nodes. It is here so that every leader can.</param>
+/// <param name="Tokens">The tokens with which nodes can join.</param>
+/// <param name="Table">Orleans' membership table.</param>
+internal sealed record ClusterRecord(int Format, string? Founder, Authority Authority, IReadOnlyList<StoredToken> Tokens, MembershipTableContent Table)
+{
+    public const int CurrentFormat = 1;
+}
+
+/// <summary>Where a node's cluster port is.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="Address"><c>HOST:PORT</c>.</param>
+/// <param name="Stamp">Chosen by the node itself, higher for each new address.</param>
+internal sealed record NodeAddress(string Node, string Address, long Stamp);
+
+/// <summary>What a node is told when it joins.</summary>
+/// <param name="Founder">As in the <see cref="ClusterRecord"/>.</param>
+internal sealed record Origin(string? Founder);
+
+/// <summary>The identity of a node's replica of the <see cref="ClusterRecord"/>.</summary>
+/// <param name="Id">Belongs to one set of files, and is never used again.</param>
+/// <param name="IsFirst">Whether the group began with it.</param>
+internal sealed record ReplicaIdentity(Guid Id, bool IsFirst);

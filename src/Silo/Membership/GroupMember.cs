@@ -1,0 +1,215 @@
+using System.Net;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Access;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Exit;
+using GrainDb.Silo.Membership.Files;
+using GrainDb.Silo.Membership.Leading;
+using GrainDb.Silo.Membership.Wire;
+using GrainDb.Silo.Trust;
+
+namespace GrainDb.Silo.Membership;
+
+/// <summary>
+/// This process as a member of a cluster with its own membership: its certificate, its cluster port, its replica of the group's value, and its link to the
+/// group's leader. It starts before the silo, and outlives silos that are declared dead. See docs/protocols/membership.md.
+/// </summary>
+internal sealed class GroupMember : IAsyncDisposable
+{
+    private static readonly TimeSpan TickInterval = ReplicationOptions.Default.HeartbeatInterval;
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(4);
+
+    private readonly CancellationTokenSource _ending = new();
+    private readonly SingleNodeOptions _options;
+    private readonly DirectoryLock _lock;
+    private readonly AddressBook _addresses;
+    private readonly ClusterClient _client;
+    private readonly GroupTransport _transport;
+    private readonly ClusterPort _port;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private volatile NodeCertificate _certificate;
+    private Task _running = Task.CompletedTask;
+
+    private GroupMember(SingleNodeOptions options, Sender self, DirectoryLock held, NodeCertificate certificate, TimeProvider time, ILoggerFactory logging)
+    {
+        (_options, Self, _lock, _certificate, _time, _logger) = (options, self, held, certificate, time, logging.CreateLogger<GroupMember>());
+        Directory = new ClusterDirectory(options.ClusterDirectory);
+        Trust = new ClusterTrust(Directory.Authority ?? throw new StartRefusedException($"{Directory.Path} lacks ca.pem; copy it from another node"));
+        _addresses = new AddressBook(new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds()), Directory.Addresses ?? []);
+        _client = ClusterClient.Of(Trust, () => _certificate);
+        _transport = new GroupTransport(_client, _addresses);
+        _port = new ClusterPort(Trust, () => _certificate, logging);
+        Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, time, _logger);
+        Link = new LeaderLink(Greet, options.Join, _addresses, _client, time, _logger);
+    }
+
+    public Sender Self { get; }
+
+    public ClusterDirectory Directory { get; }
+
+    public ClusterTrust Trust { get; }
+
+    public NodeCertificate Certificate => _certificate;
+
+    public GroupReplica Replica { get; }
+
+    public LeaderLink Link { get; }
+
+    /// <summary>The silo for which greetings vouch; null while none runs.</summary>
+    public RunningSilo? Silo { get; set; }
+
+    /// <summary>Cancelled when the process is asked to stop.</summary>
+    public CancellationToken Stopping { get; private init; }
+
+    /// <summary>Gets a certificate if the node has none, and opens the cluster port. Does not wait for the group's leader.</summary>
+    /// <exception cref="StartRefusedException">The node cannot join.</exception>
+    public static async Task<GroupMember> StartAsync(SingleNodeOptions options, TimeProvider time, ILoggerFactory logging, CancellationToken stopping)
+    {
+        var directory = new ClusterDirectory(options.ClusterDirectory);
+        Founding.TryClaim(options.DataDirectory, directory);
+        if (!System.IO.Directory.Exists(directory.Path) && (options.Join.Count == 0 || options.TokenFile is null))
+            throw new StartRefusedException(Enrolment.WhyNot(options, null));
+        System.IO.Directory.CreateDirectory(options.NodeDirectory);
+        directory.Create();
+        var self = new Sender(options.Name, Guid.NewGuid(), options.ClusterAddress(options.ClusterPort == 0 ? FreePorts.Take(options.Advertise, 1)[0] : options.ClusterPort));
+        var held = DirectoryLock.Acquire(directory.Files, directory.Path);
+        GroupMember? member = null;
+        try
+        {
+            var certificate = await new Enrolment(options, self, directory, time, logging.CreateLogger<GroupMember>()).RunAsync(stopping);
+            member = new GroupMember(options, self, held, certificate, time, logging) { Stopping = stopping };
+            await member.StartAsync();
+            return member;
+        }
+        catch
+        {
+            if (member is not null)
+                await member.DisposeAsync();
+            held.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Waits until the group has a leader, and the certificate names this node's hosts.</summary>
+    public async Task JoinAsync()
+    {
+        while (await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), LeaderPatience, Stopping) is null)
+            await (_running.IsFaulted ? _running : Task.CompletedTask);
+        await RenewAsync(Stopping);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ending.CancelAsync();
+        await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Replica.DisposeAsync();
+        await _transport.Released;
+        await _port.DisposeAsync();
+        _client.Dispose();
+        _lock.Dispose();
+        _ending.Dispose();
+    }
+
+    private async Task StartAsync()
+    {
+        await RefuseCopyAsync();
+        await Replica.TickAsync(isLeaderKnown: false);
+        var authority = Directory.Authority;
+        _port.MapOpen(Calls.Authority, _ => Task.FromResult(authority));
+        _port.MapOpen(Calls.Join, order => Link.AskAsync(Calls.Certify, order with { Token = order.Token ?? "" }, LeaderPatience, CancellationToken.None));
+        _port.Map(Calls.Greet, AnswerAsync);
+        _port.Map(Calls.Promise, request => Task.FromResult(Replica.Value?.Promise(request)));
+        _port.Map(Calls.Append, request => Task.FromResult(Replica.Value?.Append(request)));
+        _port.Map(Calls.Fetch, request => Task.FromResult(Replica.Value?.Fetch(request)));
+        _port.Map(Calls.Snapshot, chunk => Task.FromResult(Replica.Value?.ReceiveSnapshot(chunk)));
+        _port.Map(Calls.Release, notice => Task.FromResult(Replica.Value?.Release(notice)));
+        MapLeader(Calls.ReadTable, (leader, read) => leader.ReadTableAsync(read));
+        MapLeader(Calls.WriteRow, (leader, write) => leader.WriteRowAsync(write));
+        MapLeader(Calls.Enter, (leader, entrance) => leader.EnterAsync(entrance));
+        MapLeader(Calls.Certify, (leader, order) => leader.CertifyAsync(order));
+        MapLeader<TokenChange, JoinTokenInfo[]>(Calls.Tokens, (leader, change) => leader.ChangeTokensAsync(change));
+        await _port.StartAsync(new IPEndPoint(_options.Advertise, new Uri($"https://{Self.Address}").Port));
+        _running = Task.WhenAll(Task.Run(() => Link.RunAsync(_ending.Token)), Task.Run(TickAsync), Task.Run(KeepRenewingAsync));
+    }
+
+    private void MapLeader<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<GroupLeader, TRequest, Task<TAnswer?>> answer)
+        where TAnswer : class => _port.Map(call, request => Replica.Leader is { } leader ? answer(leader, request) : Task.FromResult<TAnswer?>(null));
+
+    /// <summary>A copy of a running node's directory has that node's replica id, and would vote a second time. The original is where the copy last saw itself.</summary>
+    private async Task RefuseCopyAsync()
+    {
+        if (Array.Find(Directory.Addresses ?? [], entry => entry.Node == Self.Node) is not { } before || before.Address == Self.Address)
+            return;
+        if ((await _client.TryAsync(before.Address, Calls.Greet, Greet() with { Addresses = null }, Stopping)).Answer?.Sender is { } other && other.Node == Self.Node)
+            throw new StartRefusedException(Roll.NameInUse(other).Reason);
+    }
+
+    private Greeting Greet() =>
+        new(Self, Replica.Value?.Replica.Id, Silo?.Address, Silo?.IsRemoved() == true, KnownVersion: null, _addresses.Entries, _addresses.Digest);
+
+    private async Task<GreetingAnswer?> AnswerAsync(Greeting greeting)
+    {
+        if (greeting.Addresses is { } known)
+            _addresses.Merge(known);
+        var version = Replica.Leader is { } leader ? await leader.HearAsync(greeting) : null;
+        return new GreetingAnswer(Self, version, greeting.Digest == _addresses.Digest ? null : _addresses.Entries);
+    }
+
+    private async Task TickAsync()
+    {
+        NodeAddress[]? saved = null;
+        using var timer = new Grains.Node.SharedTimer(TickInterval, _time);
+        while (await timer.WaitForNextTickAsync(_ending.Token))
+        {
+            timer.Period = Link.IsLeaderKnown ? TickInterval : TickInterval / 4;
+            try
+            {
+                await Replica.TickAsync(Link.IsLeaderKnown);
+                if (_addresses.Entries is var entries && entries != saved)
+                    (Directory.Addresses, saved) = (entries, entries);
+            }
+            catch (Exception exception) when (exception is not OutOfMemoryException)
+            {
+                MembershipLog.FilesFailed(_logger, exception.Message); // the node lives on these ticks
+            }
+        }
+    }
+
+    private async Task KeepRenewingAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(RenewalInterval, _time, _ending.Token);
+            await RenewAsync(_ending.Token);
+        }
+    }
+
+    /// <summary>Each certificate has a new key. Connections that exist stay.</summary>
+    private async Task RenewAsync(CancellationToken cancellationToken)
+    {
+        if (!_certificate.IsDue(_options.CertificateHosts, _time.GetUtcNow()))
+            return;
+        using var key = Authority.NewKey();
+        var order = new CertificateOrder(Self, key.ExportSubjectPublicKeyInfo(), _options.CertificateHosts, Token: null);
+        var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, cancellationToken);
+        try
+        {
+            if (answer?.Certificate is { } certificate)
+                MembershipLog.Renewed(_logger, (_certificate = Directory.Certificate = NodeCertificate.Of(certificate, key)).End);
+            else
+                MembershipLog.NotRenewed(_logger, _certificate.End, answer?.Verdict.Reason ?? "the membership group has no leader");
+        }
+        catch (IOException exception)
+        {
+            MembershipLog.NotRenewed(_logger, _certificate.End, exception.Message);
+        }
+    }
+}
+
+/// <summary>The silo of this process.</summary>
+/// <param name="Address">Its address with its generation.</param>
+/// <param name="IsRemoved">Whether its node was removed from the database.</param>
+internal sealed record RunningSilo(string Address, Func<bool> IsRemoved);

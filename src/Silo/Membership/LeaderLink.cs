@@ -1,0 +1,121 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine.Time;
+using GrainDb.Silo.Membership.Files;
+using GrainDb.Silo.Membership.Leading;
+using GrainDb.Silo.Membership.Wire;
+
+namespace GrainDb.Silo.Membership;
+
+/// <summary>
+/// A node's way to the leader of the membership group, which may be the node itself. The node greets the leader without pause: that is its heartbeat, and the
+/// answer tells it at once when the table changes. While it has no leader, it greets all nodes that it knows and all addresses of <c>--join</c>.
+/// </summary>
+/// <param name="greet">Makes a greeting for an answer at once, with the address book.</param>
+/// <param name="seeds">The addresses of <c>--join</c>.</param>
+/// <param name="addresses">Takes what others know.</param>
+/// <param name="client">The network.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">The log.</param>
+internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> seeds, AddressBook addresses, ClusterClient client, TimeProvider time, ILogger logger)
+{
+    private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan QuietSearch = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ComplaintInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>A leader answers a greeting within half a second. After twice as long a voter need not hold back its campaign.</summary>
+    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<string, string> _problems = new(StringComparer.Ordinal);
+    private volatile Found? _leader;
+
+    /// <summary>Gets the table's version after each answer of the leader. The newest silo of the process sets it.</summary>
+    public Action<int>? Heard { get; set; }
+
+    public bool IsLeaderKnown => _leader is { } leader && time.GetElapsedTime(leader.At) < Fresh;
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        string? announced = null;
+        while (true)
+        {
+            var leader = await SearchAsync(stopping);
+            if (announced != leader.Node)
+                MembershipLog.Leader(logger, announced = leader.Node);
+            using var lost = new CancellationTokenSource();
+            for (var found = leader; found is not null; found = await GreetAsync(found.Address, found, stopping))
+            {
+                _leader = found with { Lost = lost.Token };
+                Heard?.Invoke(found.Version);
+            }
+
+            _leader = null;
+            await lost.CancelAsync();
+        }
+    }
+
+    /// <summary>Asks the leader, and its successor if it is lost meanwhile. The request must bear repeating.</summary>
+    /// <returns>Null if no leader has answered in time. The request may have been carried out.</returns>
+    public async Task<TAnswer?> AskAsync<TRequest, TAnswer>(Call<TRequest, TAnswer> call, TRequest request, TimeSpan patience, CancellationToken cancellationToken)
+        where TAnswer : class
+    {
+        var budget = new TimeBudget(time, patience);
+        do
+        {
+            if (_leader is { } leader && (await client.TryAsync(leader.Address, call, request, leader.Lost).WaitAsync(cancellationToken)).Answer is { } answer)
+                return answer;
+        }
+        while (await budget.TryPauseAsync(RetryPause, cancellationToken));
+        return null;
+    }
+
+    /// <summary>A silent address does not delay the greetings to others.</summary>
+    private async Task<Found> SearchAsync(CancellationToken stopping)
+    {
+        var asking = new Dictionary<string, Task<Found?>>(StringComparer.Ordinal);
+        var untilComplaint = new TimeBudget(time, QuietSearch);
+        _problems.Clear();
+        while (true)
+        {
+            foreach (var address in addresses.Entries.Select(entry => entry.Address).Concat(seeds).Where(address => !asking.ContainsKey(address)))
+                asking.Add(address, GreetAsync(address, null, stopping));
+            var pause = Task.Delay(SearchInterval, time, stopping);
+            while (asking.Count > 0 && await Task.WhenAny([pause, .. asking.Values]) != pause)
+            {
+                var done = asking.First(pair => pair.Value.IsCompleted);
+                asking.Remove(done.Key);
+                if (await done.Value is { } leader)
+                    return leader;
+            }
+
+            await pause;
+            if (untilComplaint.IsOver)
+            {
+                untilComplaint = new TimeBudget(time, ComplaintInterval);
+                MembershipLog.NoLeader(logger, string.Join("; ", _problems.OrderBy(problem => problem.Key, StringComparer.Ordinal).Select(problem => $"{problem.Key}: {problem.Value}")));
+            }
+        }
+    }
+
+    /// <param name="address">Whom to greet.</param>
+    /// <param name="last">Its last answer as the leader; null during a search.</param>
+    /// <param name="stopping">The process ends.</param>
+    /// <returns>Null unless the leader has answered.</returns>
+    private async Task<Found?> GreetAsync(string address, Found? last, CancellationToken stopping)
+    {
+        var greeting = greet();
+        if (last is not null)
+            greeting = greeting with { KnownVersion = last.Version, Addresses = last.HasSameAddresses ? null : greeting.Addresses };
+        var (answer, problem) = await client.TryAsync(address, Calls.Greet, greeting, stopping);
+        _problems[address] = answer is null ? problem : $"node {answer.Sender.Node} answers";
+        if (answer?.Addresses is { } known)
+            addresses.Merge(known);
+        return answer is { Version: { } version } ? new Found(answer.Sender.Node, answer.Sender.Address, version, answer.Addresses is null, time.GetTimestamp()) : null;
+    }
+
+    private sealed record Found(string Node, string Address, int Version, bool HasSameAddresses, long At)
+    {
+        /// <summary>Cancelled when a greeting to this leader has failed.</summary>
+        public CancellationToken Lost { get; init; }
+    }
+}

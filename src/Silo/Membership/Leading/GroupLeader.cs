@@ -1,0 +1,226 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using GrainDb.Engine.Membership;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Membership.Files;
+using GrainDb.Silo.Membership.Wire;
+using GrainDb.Silo.Trust;
+
+namespace GrainDb.Silo.Membership.Leading;
+
+/// <summary>
+/// One leadership of the membership group. It answers for the table, for tokens and for certificates. Requests take turns, and each begins with a
+/// linearizable read of the <see cref="ClusterRecord"/>. A null answer means that a majority did not confirm it; a change may still have happened.
+/// </summary>
+internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirectory directory, AddressBook addresses, TimeProvider time, ILogger logger) : IDisposable
+{
+    /// <summary>How long the answer to a greeting waits for a change of the table. So this is also the period of greetings.</summary>
+    private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long a read keeps the table free for the write that follows it.</summary>
+    private static readonly TimeSpan WriteTurn = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly Lock _gate = new(); // guards the roll and the two fields after it
+    private readonly Roll _roll = new();
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private (string Silo, long Since)? _writer;
+    private volatile ClusterRecord? _record;
+    private Timestamp _version;
+    private long _ticked = time.GetTimestamp();
+    private Task _burying = Task.CompletedTask;
+    private Task _changingVoters = Task.CompletedTask;
+
+    public ValueLeader Value => value;
+
+    /// <summary>Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.</summary>
+    public void Tick()
+    {
+        var passed = time.GetElapsedTime(_ticked);
+        _ticked = time.GetTimestamp();
+        if (!value.IsConfirmed)
+            return;
+        lock (_gate)
+            _roll.Advance(passed < Hold ? passed : Hold); // more means that this process stood still
+        if (_burying.IsCompleted)
+            _burying = BurySilentAsync();
+        if (_changingVoters.IsCompleted && _record is not null)
+            _changingVoters = ChangeVotersAsync();
+    }
+
+    /// <summary>Notes a greeting, and returns the table's version as soon as the sender does not know it. Null if this leader is not confirmed.</summary>
+    public async Task<int?> HearAsync(Greeting greeting)
+    {
+        Task changed;
+        lock (_gate)
+        {
+            _roll.Hear(greeting);
+            changed = _changed.Task;
+        }
+
+        if (greeting.KnownVersion is { } known && known == _record?.Table.Version)
+            await changed.WaitAsync(Hold, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return value.IsConfirmed ? _record?.Table.Version : null;
+    }
+
+    public async Task<TableAnswer?> ReadTableAsync(TableRead read)
+    {
+        while (read.WantsTurn && !TryTakeTurn(read.Silo, out var changed))
+            await changed.WaitAsync(WriteTurn, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return await DecideAsync<TableAnswer>(record => (new TableAnswer(record.Table, record.Table.Silos.Where(row => row.Status != SiloStatus.Dead)
+            .ToDictionary(row => row.Silo, row => _roll.SilenceOf(row.Silo), StringComparer.Ordinal)), null));
+    }
+
+    public Task<Verdict?> WriteRowAsync(RowWrite write) => DecideAsync(record =>
+        _roll.Write(record.Table, write) is { } table ? (Verdict.Done, record with { Table = table }) : (new Verdict(VerdictKind.Refused), null));
+
+    public Task<Verdict?> EnterAsync(Entrance entrance) => DecideAsync(record =>
+    {
+        var (verdict, table) = _roll.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
+        return (verdict, table is null ? null : record with { Table = table });
+    });
+
+    /// <summary>Returns the valid tokens after the change. A token is not added while there are <see cref="JoinTokenLimits.MaxTokens"/>.</summary>
+    public Task<JoinTokenInfo[]?> ChangeTokensAsync(TokenChange change) => DecideAsync(record =>
+    {
+        var tokens = record.Tokens.Where(token => token.Info.ExpiresAt > time.GetUtcNow() && token.Info.Id != change.Remove).ToList();
+        if (change.Add is { } added && tokens.Count < JoinTokenLimits.MaxTokens && !tokens.Exists(token => token.Info.Id == added.Info.Id))
+            tokens.Add(added);
+        return (tokens.Select(token => token.Info).ToArray(), tokens.SequenceEqual(record.Tokens) ? null : record with { Tokens = tokens });
+    });
+
+    /// <summary>An order without a token comes from a node that has shown a valid certificate.</summary>
+    public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order)
+    {
+        if (await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null)) is not { } verdict)
+            return null;
+        if (verdict.Kind != VerdictKind.Done)
+            return new CertificateAnswer(verdict);
+        try
+        {
+            var certificate = _record!.Authority.Issue(order.Sender.Node, order.PublicKey, order.Hosts, time.GetUtcNow());
+            if (order.Token is { } token)
+                MembershipLog.Admitted(logger, order.Sender.Node, JoinToken.Parse(token)!.Id);
+            return new CertificateAnswer(verdict, certificate, _record.Founder, addresses.Entries);
+        }
+        catch (Exception exception) when (exception is CryptographicException or ArgumentException)
+        {
+            return new CertificateAnswer(new Verdict(VerdictKind.Refused, $"no certificate can be made for this key and these host names: {exception.Message}"));
+        }
+    }
+
+    /// <summary>Requests under way may still use the semaphore. It needs no disposal while nobody asks for its wait handle.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+            _changed.TrySetResult();
+    }
+
+    private Verdict Admit(ClusterRecord record, CertificateOrder order)
+    {
+        var token = JoinToken.Parse(order.Token!);
+        if (token is null || !record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow()))
+            return new Verdict(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
+        return SettingRules.IsName(order.Sender.Node) ? _roll.FindRival(order.Sender) ?? Verdict.Done : new Verdict(VerdictKind.Refused, "the node's name is invalid");
+    }
+
+    private bool TryTakeTurn(string silo, out Task changed)
+    {
+        lock (_gate)
+        {
+            changed = _changed.Task;
+            if (_writer is var (other, since) && other != silo && time.GetElapsedTime(since) < WriteTurn && !value.IsOver)
+                return false;
+            _writer = (silo, time.GetTimestamp());
+            return true;
+        }
+    }
+
+    private async Task BurySilentAsync()
+    {
+        lock (_gate)
+        {
+            if (_record is { } known && _roll.BurySilent(known.Table, default) is null)
+                return;
+        }
+
+        var buried = await DecideAsync(record => _roll.BurySilent(record.Table, time.GetUtcNow().UtcDateTime) is { } table
+            ? (table.Silos.Where(row => record.Table.Find(row.Silo)!.Status != row.Status).ToList(), record with { Table = table })
+            : ([], null));
+        foreach (var row in buried ?? [])
+            MembershipLog.Buried(logger, row.SiloName, row.Silo);
+    }
+
+    private async Task ChangeVotersAsync()
+    {
+        var voters = value.Voters;
+        Interfaces.Replicas.ReplicaDescriptor[]? wanted;
+        lock (_gate)
+            wanted = voters.IsJoint ? voters.Voters : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters));
+        if (wanted is not null && await value.ChangeVotersAsync(wanted) is null)
+            MembershipLog.Voters(logger, string.Join(", ", wanted.Select(voter => voter.Node)));
+    }
+
+    /// <param name="decide">Runs under the gate. Returns the answer, and the record to store before it is given; null for none.</param>
+    private async Task<T?> DecideAsync<T>(Func<ClusterRecord, (T Answer, ClusterRecord? Next)> decide)
+        where T : class
+    {
+        if (!await _turn.WaitAsync(Patience))
+            return null;
+        try
+        {
+            if (await ReadAsync() is not { } record)
+                return null;
+            (T Answer, ClusterRecord? Next) decision;
+            lock (_gate)
+                decision = decide(record);
+            return decision.Next is null || await TryStoreAsync(decision.Next) ? decision.Answer : null;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>The first leader stores the first value. Its file is deleted before anybody can join, so no second group can begin with it later.</summary>
+    private async Task<ClusterRecord?> ReadAsync()
+    {
+        var read = await value.ReadAsync();
+        if (read.Failure is not null)
+            return null;
+        if (!read.Found)
+        {
+            if (directory.Founding is { } first)
+                await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(first, FileJson.Default.ClusterRecord), Timestamp.Zero);
+            return null;
+        }
+
+        if (_record is null)
+            directory.Founding = null;
+        if (read.Version != _version)
+            Publish(JsonSerializer.Deserialize(read.Value.Span, FileJson.Default.ClusterRecord)!, read.Version);
+        return _record;
+    }
+
+    private async Task<bool> TryStoreAsync(ClusterRecord record)
+    {
+        var written = await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(record, FileJson.Default.ClusterRecord), _version);
+        if (written.Failure is null)
+            Publish(record, written.Version);
+        return written.Failure is null;
+    }
+
+    private void Publish(ClusterRecord record, Timestamp version)
+    {
+        lock (_gate)
+        {
+            (_record, _version, _writer) = (record, version, null);
+            _changed.TrySetResult();
+            _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+}

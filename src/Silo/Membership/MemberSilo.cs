@@ -1,0 +1,54 @@
+using System.Net.Security;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Silo.Clustering;
+using GrainDb.Silo.Trust;
+using Orleans.Configuration;
+using Orleans.Connections.Security;
+
+namespace GrainDb.Silo.Membership;
+
+/// <summary>Puts a silo on the cluster's own membership, with mutual TLS on its silo and gateway ports.</summary>
+internal static class MemberSilo
+{
+    /// <summary>No node can have this name. A node with it as its only bootstrap node never creates a database.</summary>
+    private const string Nobody = "(the first node)";
+
+    /// <summary>
+    /// Completes the plan of a node. The founder is the only bootstrap node, and only until it has created the database. If it comes back with an empty disk,
+    /// it joins like any other node.
+    /// </summary>
+    public static NodePlan Complete(this GroupMember member, NodePlan plan)
+    {
+        var founder = member.Directory.Origin?.Founder;
+        plan.Node.BootstrapNodes = [founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder];
+        return plan with { AddMembership = silo => Add(silo, member) };
+    }
+
+    private static void Add(ISiloBuilder silo, GroupMember member)
+    {
+        silo.Services.AddSingleton<IJoinTokens>(new JoinTokens(member, TimeProvider.System));
+        silo.Services.AddSingleton(services =>
+        {
+            var topology = new Lazy<IClusterTopology>(services.GetRequiredService<IClusterTopology>);
+            var view = new Lazy<IClusterMembershipService>(services.GetRequiredService<IClusterMembershipService>);
+            return new GroupMembershipTable(member, services.GetRequiredService<ILocalSiloDetails>(), () => topology.Value.IsRemoved, () => view.Value, TimeProvider.System);
+        });
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<GroupMembershipTable>());
+        silo.Services.AddSingleton<IMembershipTable>(services => services.GetRequiredService<GroupMembershipTable>());
+        silo.Configure<ClusterMembershipOptions>(options => options.UseLivenessGossip = false); // the leader tells every change
+        silo.UseTls(tls =>
+        {
+            tls.LocalServerCertificateSelector = (_, _) => member.Certificate.Certificate;
+            tls.LocalClientCertificateSelector = (_, _, _, _, _) => member.Certificate.Certificate;
+            tls.RemoteCertificateMode = RemoteCertificateMode.RequireCertificate;
+            tls.RemoteCertificateValidation = (_, _, errors) => ClusterTrust.Accepts(errors);
+            tls.OnAuthenticateAsServer = (_, options) => member.Trust.Apply((SslServerAuthenticationOptions)options.SslServerAuthenticationOptions);
+            tls.OnAuthenticateAsClient = (_, options) =>
+            {
+                options.TargetHost = "graindb"; // required, and not compared
+                member.Trust.Apply((SslClientAuthenticationOptions)options.SslClientAuthenticationOptions);
+            };
+        });
+    }
+}

@@ -1,0 +1,102 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text.Json;
+using GrainDb.Silo.Trust;
+
+namespace GrainDb.Silo.Membership.Wire;
+
+/// <summary>
+/// Calls the cluster ports of other nodes. A call without an answer closes its connection, and a connection that does not come about at once is tried anew.
+/// So no call waits for TCP's growing pauses after a cut.
+/// </summary>
+internal sealed class ClusterClient : IDisposable
+{
+    private const int MaxAnswerBytes = 8 << 20;
+
+    /// <summary>Below the second after which TCP repeats its first packet.</summary>
+    private static readonly TimeSpan ConnectPatience = TimeSpan.FromMilliseconds(700);
+
+    private readonly HttpClient _http;
+
+    private ClusterClient(SslClientAuthenticationOptions tls) => _http = new HttpClient(new SocketsHttpHandler
+    {
+        SslOptions = tls,
+        UseProxy = false,
+        AllowAutoRedirect = false,
+        ActivityHeadersPropagator = null,
+        ConnectCallback = ConnectAsync,
+        ConnectTimeout = TimeSpan.FromSeconds(10),
+        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), // before the other side closes it
+    })
+    { MaxResponseContentBufferSize = MaxAnswerBytes };
+
+    /// <summary>A client that talks only to nodes of one cluster.</summary>
+    /// <param name="trust">The cluster.</param>
+    /// <param name="own">This node's present certificate; null for a newcomer.</param>
+    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own)
+    {
+        var tls = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, errors) => ClusterTrust.Accepts(errors) };
+        if (own is not null)
+            tls.LocalCertificateSelectionCallback = (_, _, _, _, _) => own().Certificate;
+        trust.Apply(tls);
+        return new ClusterClient(tls);
+    }
+
+    /// <summary>A client that believes any server. It may only ask for the authority, which the caller checks by its fingerprint.</summary>
+    public static ClusterClient Unchecked() => new(new SslClientAuthenticationOptions
+    {
+        RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
+        CertificateChainPolicy = new() { DisableCertificateDownloads = true, RevocationMode = System.Security.Cryptography.X509Certificates.X509RevocationMode.NoCheck },
+    });
+
+    /// <summary>Never throws, and continues on the thread pool.</summary>
+    /// <returns>The answer; or null and why there is none. The request may then have been carried out.</returns>
+    public async Task<(TAnswer? Answer, string Problem)> TryAsync<TRequest, TAnswer>(
+        string address, Call<TRequest, TAnswer> call, TRequest request, CancellationToken cancellationToken)
+        where TAnswer : class
+    {
+        var asking = AskAsync(address, call, request, cancellationToken);
+        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // callers wait for disks, which a socket's thread must not
+        return asking.IsCompletedSuccessfully ? await asking : (null, asking.Exception?.GetBaseException().Message ?? "no answer in time");
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<(TAnswer?, string)> AskAsync<TRequest, TAnswer>(string address, Call<TRequest, TAnswer> call, TRequest request, CancellationToken cancellationToken)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        patience.CancelAfter(TimeSpan.FromSeconds(call.Seconds));
+        using var content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(request, call.Request));
+        content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        using var response = await _http.PostAsync(new Uri($"https://{address}{call.Path}"), content, patience.Token);
+        return response.StatusCode switch
+        {
+            HttpStatusCode.OK => (JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(patience.Token), call.Answer), ""),
+            HttpStatusCode.ServiceUnavailable => (default, "it knows no leader of the membership group"),
+            var status => (default, $"it answers with status {(int)status}"),
+        };
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        // A name can stand for several nodes, some of them down. Each attempt begins at another one.
+        var addresses = await Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
+        Random.Shared.Shuffle(addresses);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        patience.CancelAfter(ConnectPatience);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, patience.Token);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Net;
+using System.Net.Security;
+using System.Text.Json;
+using GrainDb.Silo.Trust;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+
+namespace GrainDb.Silo.Membership.Wire;
+
+/// <summary>
+/// A node's cluster port: a web server without Orleans, because it must answer before a silo is up and after it is down. A caller without a certificate reaches
+/// only the calls that are open to anybody. One with a certificate that is not valid in this cluster gets no connection.
+/// </summary>
+internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own, ILoggerFactory logging) : IHttpApplication<HttpContext>, IAsyncDisposable
+{
+    private const int MaxOpenRequestBytes = 128 << 10;
+    private const int MaxRequestBytes = 8 << 20;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<string, (bool IsOpen, RequestDelegate Handle)> _calls = new(StringComparer.Ordinal);
+    private WebApplication? _services;
+
+    /// <summary>Answers a call of other nodes. A null answer says that this node cannot give one now.</summary>
+    public void Map<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
+        where TAnswer : class => _calls.Add(call.Path, (false, context => HandleAsync(context, call, answer)));
+
+    /// <summary>Answers a call of anybody.</summary>
+    public void MapOpen<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
+        where TAnswer : class => _calls.Add(call.Path, (true, context => HandleAsync(context, call, answer)));
+
+    /// <summary>Starts only the server of a web application. Its host would take the signals of the process, and count these requests among those of clients.</summary>
+    public async Task StartAsync(IPEndPoint endpoint)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        builder.Services.AddSingleton(logging);
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (false, Patience, MaxOpenRequestBytes);
+            kestrel.Listen(endpoint, listen =>
+            {
+                listen.Protocols = HttpProtocols.Http1;
+                listen.UseHttps(new TlsHandshakeCallbackOptions { HandshakeTimeout = Patience, OnConnection = _ => new(NewTlsOptions()) });
+            });
+        });
+        _services = builder.Build();
+        await _services.Services.GetRequiredService<IServer>().StartAsync(this, CancellationToken.None);
+    }
+
+    /// <summary>Ends all connections at once. Callers repeat their calls elsewhere.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_services is not null)
+            await _services.DisposeAsync();
+    }
+
+    HttpContext IHttpApplication<HttpContext>.CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+
+    void IHttpApplication<HttpContext>.DisposeContext(HttpContext context, Exception? exception)
+    {
+    }
+
+    Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
+    {
+        // A connection can outlast the certificate with which it began.
+        var isNode = context.Connection.ClientCertificate is { } certificate && new DateTimeOffset(certificate.NotAfter) > TimeProvider.System.GetUtcNow();
+        if (isNode)
+            context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = MaxRequestBytes;
+        if (_calls.TryGetValue(context.Request.Path.Value ?? "", out var call) && (isNode || call.IsOpen))
+            return call.Handle(context);
+        context.Response.StatusCode = isNode ? StatusCodes.Status404NotFound : StatusCodes.Status403Forbidden;
+        context.Response.Headers.Connection = "close";
+        return Task.CompletedTask;
+    }
+
+    private SslServerAuthenticationOptions NewTlsOptions()
+    {
+        var tls = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = own().Context,
+            ClientCertificateRequired = true, // asks for one; the callback decides
+            RemoteCertificateValidationCallback = (_, certificate, _, errors) => certificate is null || ClusterTrust.Accepts(errors),
+        };
+        trust.Apply(tls);
+        return tls;
+    }
+
+    private static async Task HandleAsync<TRequest, TAnswer>(HttpContext context, Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
+        where TAnswer : class
+    {
+        TRequest request;
+        try
+        {
+            request = await JsonSerializer.DeserializeAsync(context.Request.Body, call.Request, context.RequestAborted) ?? throw new JsonException();
+        }
+        catch (Exception exception) when (exception is JsonException or IOException or OperationCanceledException)
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            return;
+        }
+
+        if (await answer(request) is not { } found)
+        {
+            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+            return;
+        }
+
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(found, call.Answer);
+        context.Response.ContentLength = bytes.Length;
+        await context.Response.Body.WriteAsync(bytes, CancellationToken.None);
+    }
+}

@@ -1,0 +1,40 @@
+using GrainDb.Silo.Membership.Files;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Membership;
+
+public sealed class AddressBookTests
+{
+    [Fact]
+    public void A_new_address_replaces_the_old_one_everywhere_even_if_the_clock_of_its_node_is_behind()
+    {
+        var other = new AddressBook(new("b", "b:1", 50), [new("a", "old:1", 100)]);
+        var moved = new AddressBook(new("a", "new:1", 1), []);
+
+        moved.Merge(other.Entries);
+        other.Merge(moved.Entries);
+        other.Merge([new("a", "old:1", 100)]);
+
+        Assert.Equal("new:1", other.Find("a"));
+        Assert.Equal(moved.Entries, other.Entries);
+        Assert.Equal(moved.Digest, other.Digest);
+    }
+
+    [Fact]
+    public void A_restart_at_the_same_address_changes_nothing()
+    {
+        var before = new AddressBook(new("a", "a:1", 1), [new("b", "b:1", 2)]);
+
+        Assert.Equal(before.Digest, new AddressBook(new("a", "a:1", 99), before.Entries).Digest);
+        Assert.NotEqual(before.Digest, new AddressBook(new("a", "a:2", 99), before.Entries).Digest);
+    }
+
+    [Fact]
+    public void A_full_book_keeps_its_own_node()
+    {
+        var book = new AddressBook(new("a", "a:1", 0), Enumerable.Range(1, AddressBook.MaxEntries + 10).Select(number => new NodeAddress($"n{number}", "n:1", number)));
+
+        Assert.Equal(AddressBook.MaxEntries, book.Entries.Length);
+        Assert.Equal("a:1", book.Find("a"));
+    }
+}

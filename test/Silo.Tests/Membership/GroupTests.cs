@@ -1,0 +1,92 @@
+using GrainDb.Silo.Exit;
+using GrainDb.Silo.Membership;
+using GrainDb.Silo.Membership.Wire;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Membership;
+
+/// <summary>The group keeps its value while nodes stop, move and lose their files. The token of <c>init</c> stands for the value.</summary>
+public sealed class GroupTests
+{
+    [Fact]
+    public async Task It_outlives_its_founder_who_returns_with_an_empty_disk_as_an_ordinary_node()
+    {
+        await using var members = new Members();
+        var (a, b, c) = await members.ThreeVotersAsync();
+        await members.StopAsync(a);
+        Directory.Delete(Path.Combine(members.Data, "a"), recursive: true);
+
+        a = await members.JoinAsync("a", c);
+
+        Assert.Null(a.Directory.FirstKey);
+        await Members.AllVoteAsync(a, b, c);
+        await members.StopAsync(b);
+        await HasValueAsync(a);
+    }
+
+    [Fact]
+    public async Task All_nodes_move_and_find_each_other_through_one_address()
+    {
+        await using var members = new Members();
+        var (a, b, c) = await members.ThreeVotersAsync();
+        await members.StopAsync(a, b, c);
+
+        a = await members.StartAsync("a", tokenFile: "");
+        b = await members.StartAsync("b", a, tokenFile: "");
+        c = await members.StartAsync("c", a, tokenFile: "");
+        await Task.WhenAll(b.JoinAsync(), c.JoinAsync());
+        await Members.UntilAsync(() => new[] { b, c }.All(member => member.Directory.Addresses!.Select(entry => entry.Address).SequenceEqual([a.Self.Address, b.Self.Address, c.Self.Address])));
+
+        await members.StopAsync(a);
+        await HasValueAsync(b);
+    }
+
+    [Fact]
+    public async Task A_replica_that_lost_files_does_not_vote_under_its_old_id()
+    {
+        await using var members = new Members();
+        var (a, b, c) = await members.ThreeVotersAsync();
+        var old = b.Replica.Value!.Replica;
+        await members.StopAsync(b);
+        Array.ForEach(Directory.GetFiles(b.Directory.ReplicaPath), File.Delete);
+
+        b = await members.JoinAsync("b");
+
+        Assert.NotEqual(old, b.Replica.Value!.Replica);
+        await Members.AllVoteAsync(a, b, c);
+    }
+
+    [Fact]
+    public async Task A_removed_node_gives_its_vote_to_another()
+    {
+        await using var members = new Members();
+        var (a, b, c) = await members.ThreeVotersAsync();
+        var d = await members.JoinAsync("d", a);
+
+        a.Silo = new RunningSilo("127.0.0.1:1@1", () => true);
+
+        await Members.AllVoteAsync(b, c, d);
+        await members.StopAsync(a, b);
+        await HasValueAsync(d);
+    }
+
+    [Fact]
+    public async Task A_second_process_of_a_name_is_refused_with_the_address_of_the_first()
+    {
+        await using var members = new Members();
+        var a = await members.JoinAsync("a");
+        await Members.UntilAsync(() => a.Link.IsLeaderKnown);
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("a", a, data: members["second"]));
+        Assert.StartsWith($"node a at {a.Self.Address} is already running", refusal.Message, StringComparison.Ordinal);
+
+        Directory.CreateDirectory(members["copy/a/cluster"]);
+        foreach (var file in (string[])["ca.pem", "node.pem", "addresses.json"])
+            File.Copy(Path.Combine(a.Directory.Path, file), members[$"copy/a/cluster/{file}"]);
+        refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("a", data: members["copy"]));
+        Assert.StartsWith($"node a at {a.Self.Address} is already running", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task HasValueAsync(GroupMember member) =>
+        Assert.Equal("first", Assert.Single(await Members.AskAsync(member, Calls.Tokens, new TokenChange(null, null))).Name);
+}

@@ -1,0 +1,138 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using GrainDb.Silo.Trust;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Processes;
+
+/// <summary>The program with the cluster's own membership, on loopback. <c>test/Faults</c> has it on several hosts.</summary>
+public sealed class OwnMembershipTests : IDisposable
+{
+    private static readonly Dictionary<string, string> LogEverything = new() { ["GrainDb__LogLevel"] = "Trace", ["Logging__LogLevel__Default"] = "Trace" };
+
+    private readonly TemporaryDirectory _directory = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Dispose();
+
+    [LongFact]
+    public async Task A_database_changes_over_with_its_data_and_then_admits_only_its_own_nodes()
+    {
+        var (a, b) = (new Ports(), new Ports());
+        string[] inFiles = ["--membership", "file:m", "--bootstrap", "a"];
+        await using (var old = await ReadyAsync("a", a, inFiles))
+        {
+            await RunAsync(0, "put", "greeting", "hello", "--endpoint", a.Url);
+            Assert.Contains("data/a", await RunAsync(2, "migrate-membership", "--node", "a"), StringComparison.Ordinal); // it still runs
+            old.Terminate();
+            await old.EndsWellAsync(Token);
+        }
+
+        Assert.Contains("migrate-membership", await RunAsync(2, a.Of("a")), StringComparison.Ordinal);
+        await RunAsync(0, "migrate-membership", "--node", "a");
+        Assert.Contains("uses the cluster's own membership", await RunAsync(2, [.. a.Of("a"), .. inFiles]), StringComparison.Ordinal);
+
+        await using var second = Start("b", b, "--join", $"127.0.0.1:{a.Cluster}", "--token-file", "data/join.token"); // it waits for the first
+        await using var first = await ReadyAsync("a", a);
+        await second.AnswersAsync($"{b.Url}/health/ready", HttpStatusCode.OK, Token);
+        Assert.Equal("hello", await second.AnswersAsync($"{b.Url}/v1/kv/default/greeting", HttpStatusCode.OK, Token));
+        var token = (await RunAsync(0, "tokens", "create", "later", "--endpoint", b.Url)).Split('\n').Single(line => line.StartsWith("gdbjoin_", StringComparison.Ordinal));
+
+        using var key = Authority.NewKey();
+        var now = TimeProvider.System.GetUtcNow();
+        var foreign = NodeCertificate.Of(Authority.Create(now).Issue("b", key.ExportSubjectPublicKeyInfo(), ["localhost"], now), key);
+        var own = new NodeCertificate(await File.ReadAllTextAsync(_directory["data/b/cluster/node.pem"], Token));
+        foreach (var port in (int[])[a.Silo, a.Gateway])
+            Assert.Equal((false, false), (await IsLetInAsync(port, null), await IsLetInAsync(port, foreign.Certificate)));
+        Assert.True(await IsLetInAsync(a.Silo, own.Certificate));
+
+        second.Terminate();
+        await second.EndsWellAsync(Token);
+        first.Terminate();
+        await first.EndsWellAsync(Token);
+        var logs = first.Errors + second.Errors;
+        Assert.Contains("trce: ", logs, StringComparison.Ordinal);
+        foreach (var secret in (string[])[token[^40..], (await File.ReadAllTextAsync(_directory["data/join.token"], Token)).Trim()[^40..], own.Pem.Split('\n')[^3], "PRIVATE KEY"])
+            Assert.DoesNotContain(secret, logs, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_with_an_empty_directory_makes_no_database()
+    {
+        var ports = new Ports();
+        Assert.Contains("graindb init", await RunAsync(2, ports.Of("a")), StringComparison.Ordinal);
+
+        await using var waiting = Start("a", ports, "--join", $"127.0.0.1:{ports.Cluster}", "--token-file", "later.token");
+        await Membership.Members.UntilAsync(() => waiting.Errors.Contains("later.token is missing", StringComparison.Ordinal));
+        waiting.Terminate();
+
+        await waiting.EndsWellAsync(Token);
+        Assert.Equal("", waiting.Output);
+        Assert.False(File.Exists(_directory["data/a/node.json"]));
+    }
+
+    /// <summary>A silo greets whom it has let in, and closes the connection of everybody else.</summary>
+    private static async Task<bool> IsLetInAsync(int port, X509Certificate2? certificate)
+    {
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(IPAddress.Loopback, port, Token);
+        await using var tls = new SslStream(connection.GetStream());
+        try
+        {
+            await tls.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions
+                {
+                    TargetHost = "localhost",
+                    RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=a",
+                    LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate,
+                },
+                Token);
+            return await tls.ReadAsync(new byte[1], Token).AsTask().WaitAsync(Hanging.Limit, Token) > 0;
+        }
+        catch (Exception exception) when (exception is IOException or AuthenticationException)
+        {
+            return false;
+        }
+    }
+
+    private GrainDbProcess Start(string node, Ports ports, params string[] options) => GrainDbProcess.Start(_directory.Path, LogEverything, [.. ports.Of(node), .. options]);
+
+    private async Task<GrainDbProcess> ReadyAsync(string node, Ports ports, params string[] options)
+    {
+        var process = Start(node, ports, options);
+        try
+        {
+            await process.AnswersAsync($"{ports.Url}/health/ready", HttpStatusCode.OK, Token);
+            return process;
+        }
+        catch
+        {
+            await process.DisposeAsync();
+            throw;
+        }
+    }
+
+    private async Task<string> RunAsync(int exitCode, params string[] arguments)
+    {
+        await using var process = GrainDbProcess.Start(_directory.Path, arguments);
+        Assert.True(exitCode == await process.ExitAsync(Token), process.Errors);
+        return process.Output + process.Errors;
+    }
+
+    private sealed class Ports
+    {
+        public string Url { get; } = $"http://127.0.0.1:{TestPorts.Take()}";
+
+        public int Silo { get; } = TestPorts.Take();
+
+        public int Gateway { get; } = TestPorts.Take();
+
+        public int Cluster { get; } = TestPorts.Take();
+
+        public string[] Of(string node) => ["--node", node, "--http", Url, "--silo-port", $"{Silo}", "--gateway-port", $"{Gateway}", "--cluster-port", $"{Cluster}"];
+    }
+}
