@@ -33,6 +33,9 @@ internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, 
     private CancellationToken? _replaced;
     private volatile bool _hasFailed;
 
+    // When the first of the calls that ended without an answer did so; zero after an answer.
+    private long _unreachableSince;
+
     public RangeId Range => range;
 
     public string? Node => node;
@@ -48,6 +51,9 @@ internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, 
         get => _hasFailed;
         set => _hasFailed = value;
     }
+
+    /// <summary>For how long calls have ended without an answer, as those to a killed node do at once; null if the last one got an answer.</summary>
+    public TimeSpan? UnreachableFor => Volatile.Read(ref _unreachableSince) is var since and not 0 ? time.GetElapsedTime(since) : null;
 
     /// <remarks>A write without an id or a key cannot be repeated, so it waits for this leader's answer.</remarks>
     public ValueTask<WriteResult> WriteAsync(RangeWrite request) => CallAsync(grain.WriteAsync(request), isWatched: !request.Id.IsNone || request.Idempotency is not null);
@@ -102,6 +108,10 @@ internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, 
         {
             if (!isLed)
                 _hasFailed = true;
+            if (running.IsCompletedSuccessfully)
+                Volatile.Write(ref _unreachableSince, 0);
+            else if (!running.IsCanceled)
+                Interlocked.CompareExchange(ref _unreachableSince, time.GetTimestamp(), 0);
             if (isWatched)
                 Leave(isAnswered: running.IsCompletedSuccessfully);
         }

@@ -65,7 +65,8 @@ internal sealed class LeaderRoutes(
                 throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"the leader of range {range} on node {leader} does not answer yet"));
         }
 
-        return Found(range) ?? (RoutesTo(range).Directory ??= new(range, node: null, grains.GetGrain<IKeyRangeGrain>(range.Value), IsReplaced, time));
+        var directory = RoutesTo(range).Directory ??= new(range, node: null, grains.GetGrain<IKeyRangeGrain>(range.Value), IsReplaced, time);
+        return Found(range) ?? (directory.UnreachableFor is { } searched ? Search(descriptor, searched) : null) ?? directory;
     }
 
     /// <summary>The node that leads, or was just asked to lead; null when none is known.</summary>

@@ -23,15 +23,18 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
     // The nodes whose report is awaited, and since when.
     private readonly Dictionary<string, long> _asked = new(StringComparer.Ordinal);
 
+    // The nodes whose last report did not come.
+    private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
+
     /// <summary>Whether a node has answered a moment ago.</summary>
     public bool Answers(string node) => ReportOf(node) is not null;
 
-    /// <summary>Whether a live node owes its report for a while, and has given none lately. The first call only asks.</summary>
+    /// <summary>Whether a live node has given no report lately, although it was asked. The first call only asks.</summary>
     public bool IsAnySilent()
     {
         var unheard = live.Names().Where(node => !Answers(node)).ToList();
         lock (_gate)
-            return unheard.Exists(node => _asked.TryGetValue(node, out var since) && time.GetElapsedTime(since) > Pause);
+            return unheard.Exists(node => _failed.Contains(node) || (_asked.TryGetValue(node, out var since) && time.GetElapsedTime(since) > Pause));
     }
 
     /// <summary>Tells what the nodes of a range have reported a moment ago.</summary>
@@ -71,7 +74,15 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var replicas = (await grains.GetGrain<INodeGrain>(node).ReportAsync()).Replicas.ToDictionary(replica => replica.Range);
             lock (_gate)
+            {
                 _reports[node] = new(replicas, time.GetTimestamp());
+                _failed.Remove(node);
+            }
+        }
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        {
+            lock (_gate)
+                _failed.Add(node);
         }
         finally
         {

@@ -37,14 +37,19 @@ internal sealed class TransactionStore(
         {
             var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
             var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
-            do
+            for (var looks = 0; ; looks++)
             {
-                await ((Task)beginning).WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-                if (beginning.IsCompleted || budget.IsOver || cancellationToken.IsCancellationRequested)
+                // A node that was killed refuses the call at once. The next look needs its pause then too.
+                var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(RegistrationPatience), time, cancellationToken)
+                    : ((Task)beginning).WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken);
+                await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                var isOver = beginning.IsCompletedSuccessfully || budget.IsOver || cancellationToken.IsCancellationRequested;
+                if (!isOver && nodes.IsAnySilent() && (looks > 0 || !beginning.IsCompleted))
+                    break;
+                if (isOver || (beginning.IsCompleted && looks > 1))
                     return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
             }
-            while (!nodes.IsAnySilent());
+
             DiscardAsync(id, beginning).Ignore();
         }
     }

@@ -95,8 +95,10 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     }
 
     /// <summary>Its voters miss no leader, and the grain directory places the next one on the silent node.</summary>
-    [Fact]
-    public async Task An_idle_range_whose_first_node_is_silent_gets_a_leader()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_idle_range_whose_first_node_is_silent_gets_a_leader_and_transactions_begin(bool isKilled)
     {
         await StartAsync(nodes: 3);
         var range = await WatchedRange.CreateAsync(_cluster, "idle");
@@ -107,9 +109,13 @@ public sealed class SilentLeaderTests : IAsyncDisposable
                 await range.ReleaseAsync(node);
             return Array.TrueForAll(others, node => !range.Host(node).FindOpen(range.Id)!.ExpectsLeader);
         });
-        _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
+        if (isKilled)
+            _cluster.Crash(first);
+        else
+            _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
 
         Assert.Null((await _cluster.PutAsync(others[1], range.Keyspace, "key", "v", Absent)).Failure);
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => BeginAsync(others[1])));
     }
 
     private static KeyWrite Put(string key) => new(Encoding.UTF8.GetBytes(key), WriteKind.Put, "1"u8.ToArray(), "text/plain", default, null);
