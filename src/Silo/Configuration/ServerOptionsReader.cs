@@ -69,6 +69,8 @@ public sealed class ServerOptionsReader
             ?? (mode == SettingScope.Node ? setting.DefaultOfNode : null)
             ?? setting.Default
             ?? throw new StartRefusedException($"{setting.Option}: required with {Settings.Membership.Option} (or {Setting.Section}:{setting.Key})");
+        if (text.Contains("gdbjoin_", StringComparison.Ordinal)) // settings are printed, and a command line is public
+            throw new StartRefusedException($"{NameOf(setting)}: this is a join token; write it to a file, and name that in {Settings.TokenFile.Option}");
         try
         {
             return setting.Parse(new SettingText(text, _section.GetSection(setting.Key), others));

@@ -74,7 +74,6 @@ public static class Settings
             Option = "--token-file",
             Placeholder = "FILE",
             Default = "",
-            MayBeSecret = true,
             Help = "file with a join token; needed until the node has joined",
         };
 

@@ -265,6 +265,7 @@ public sealed class Server : IAsyncDisposable
     private void Prepare()
     {
         DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory);
+        Founding.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
             DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!);
         FreePorts.RequireFree(Settings.Http.Option!, _options.Http.Address ?? IPAddress.Loopback, _options.Http.Port);
@@ -284,7 +285,6 @@ public sealed class Server : IAsyncDisposable
                     FreePorts.RequireFree(Settings.GatewayPort.Option!, node.Advertise, node.GatewayPort);
                 if (node is { Membership: MembershipChoice.Own, ClusterPort: not 0 })
                     FreePorts.RequireFree(Settings.ClusterPort.Option!, node.Advertise, node.ClusterPort);
-                Founding.RequireSameMembership(node);
                 if (node.Membership is MembershipChoice.InDirectory(var directory))
                     DataDirectories.RequireUsable(Settings.Membership.Option!, directory);
                 break;

@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using GrainDb.Engine.Time;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
@@ -27,8 +30,8 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
     /// <exception cref="StartRefusedException">The node cannot join with these settings.</exception>
     public async Task<NodeCertificate> RunAsync(CancellationToken stopping)
     {
-        if (directory.Founding is { } founding)
-            return Found(founding);
+        if (await TryFoundAsync(stopping) is { } first)
+            return first;
         var known = directory.Certificate;
         if (known is not null && known.Node != self.Node)
             throw new StartRefusedException($"{directory.Path} belongs to node '{known.Node}', not to '{self.Node}'");
@@ -40,8 +43,10 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
         while (true)
         {
             var (certificate, problem) = await TryJoinAsync(known is null ? null : directory.Authority, stopping);
-            if (certificate is not null)
-                return certificate;
+            if ((certificate ?? await TryFoundAsync(stopping)) is { } valid)
+                return valid;
+            if (Founding.IsPrepared(options.DataDirectory))
+                problem += $". To be the first node of the database that init prepared here, this node needs no {Settings.Join.Option}, or itself first in it";
             if (untilComplaint.IsOver)
             {
                 untilComplaint = new TimeBudget(time, ComplaintInterval);
@@ -56,18 +61,46 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
     public static string WhyNot(SingleNodeOptions options, NodeCertificate? ended)
     {
         var join = $"{Settings.Join.Option} and {Settings.TokenFile.Option}";
-        return ended is not null ? $"the certificate of node {options.Name} ended on {ended.End.UtcDateTime:u}; if the clock is right, start it with {join}"
+        return ended is not null ? $"the certificate of node {options.Name} ended on {ended.End.UtcDateTime:u}; if the clock is right, start it with {join}. "
+            + "If that happened to most nodes, begin the membership anew with `graindb migrate-membership`"
             : Founding.HasData(options.NodeDirectory) ? $"node {options.Name} has data, but no membership: give {Settings.Membership.Option} as before, "
                 + $"or change the database over with `graindb migrate-membership` on one node and {join} on the others"
             : $"node {options.Name} belongs to no cluster: run `graindb init` for a new database, or give {join}, or {Settings.Membership.Option}";
     }
 
-    private NodeCertificate Found(ClusterRecord founding)
+    /// <summary>Null unless this is the first node of a group. A node that is told to join another one is not, although it may have a copy of what <c>init</c> made.</summary>
+    private async Task<NodeCertificate?> TryFoundAsync(CancellationToken stopping)
     {
-        var founder = directory.FirstKey is null ? null : self.Node;
-        (directory.Founding, directory.Origin) = (founding with { Founder = founder }, new Origin(founder));
+        if (Founding.IsPrepared(options.DataDirectory) && !directory.HasJoined && !Founding.HasData(options.NodeDirectory) && await IsFirstToJoinAsync(stopping))
+            Founding.TryClaim(options.DataDirectory, directory);
+        if (directory.Founding is not var (record, firstKey))
+            return null;
+        if (options.Join.Count > 0 && ReadToken() is { } token && !IsNamedBy(token, record.Authority.Certificate))
+        {
+            throw new StartRefusedException($"node {self.Node} would begin a cluster, but its token is of another one. "
+                + $"Only one node runs init or migrate-membership; to join the other cluster, delete {directory.Path}");
+        }
+
+        var founder = firstKey is null ? null : self.Node;
+        directory.Founding = new FoundingFile(record with { Founder = founder }, firstKey);
+        (directory.Authority, directory.FirstKey, directory.Origin) = (record.Authority.Certificate + "\n", firstKey, new Origin(founder));
         using var key = Authority.NewKey();
-        return directory.Certificate = NodeCertificate.Of(founding.Authority.Issue(self.Node, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, time.GetUtcNow()), key);
+        return directory.Certificate = NodeCertificate.Of(record.Authority.Issue(self.Node, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, time.GetUtcNow()), key);
+    }
+
+    private async Task<bool> IsFirstToJoinAsync(CancellationToken stopping)
+    {
+        if (options.Join is not [var first, ..] || first.Equals(self.Address, StringComparison.OrdinalIgnoreCase))
+            return true;
+        try
+        {
+            var (named, own) = (new Uri($"https://{first}"), new Uri($"https://{self.Address}"));
+            return named.Port == own.Port && (await Dns.GetHostAddressesAsync(named.IdnHost, stopping)).Contains(options.Advertise);
+        }
+        catch (SocketException)
+        {
+            return false; // the name may have an address at the next attempt
+        }
     }
 
     /// <param name="ownAuthority">The authority of a node whose certificate has ended. Such a node joins no other cluster.</param>
@@ -106,7 +139,7 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
             return (null, answer?.Verdict.Reason ?? problem);
 
         // Only the certificate that the fingerprint vouches for is kept, not what else the text may contain.
-        using var vouched = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPem(authority);
+        using var vouched = X509Certificate2.CreateFromPem(authority);
         (directory.Authority, directory.Origin, directory.Addresses) = (vouched.ExportCertificatePem() + "\n", new Origin(answer.Founder), answer.Addresses);
         return (directory.Certificate = NodeCertificate.Of(answer.Certificate!, key), "");
     }

@@ -1,5 +1,8 @@
+using System.Text;
+using System.Text.Json;
 using GrainDb.Api.Access;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
@@ -10,8 +13,8 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a membership group begins. Each prepares a cluster directory with a new
-/// authority and a first token, and puts it in place by one rename at its end. So after a crash the command can be repeated.
+/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a membership group begins. Each prepares one file with a new
+/// authority and a first token, and puts it in place by a rename at its end. So after a crash the command can be repeated.
 /// </summary>
 internal static class Founding
 {
@@ -35,14 +38,18 @@ internal static class Founding
     /// <exception cref="StartRefusedException">The directory is in use.</exception>
     public static void Init(string data, TextWriter output, TimeProvider time)
     {
-        using var exclusive = DirectoryLock.Acquire(new NativeFileSystem(), data);
-        if (Directory.Exists(Path.Combine(data, Prepared)))
+        var files = new NativeFileSystem();
+        using var exclusive = DirectoryLock.Acquire(files, data);
+        if (IsPrepared(data))
             throw new StartRefusedException($"init {data}: already prepared; start the first node there");
         if (Directory.EnumerateDirectories(data).FirstOrDefault(node => HasData(node) || HasJoined(node)) is { } used)
             throw new StartRefusedException($"init {data}: {used} belongs to a database; init needs a directory without nodes");
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
         SecretFile.Write(Path.Combine(data, AdminKeyFile), secret);
-        Prepare(data, Path.Combine(data, Prepared), key, time);
+        var prepared = Path.Combine(data, Prepared);
+        SecretFile.Write(prepared + ".new", JsonSerializer.Serialize(Prepare(data, key, time), FileJson.Default.FoundingFile));
+        files.Rename(prepared + ".new", prepared);
+        files.SyncDirectory(data);
         output.WriteLine($"admin key:    {Path.Combine(data, AdminKeyFile)}");
         Describe(data, output);
         output.WriteLine($"Start the first node:  graindb --node NAME --data {data} --advertise ADDRESS");
@@ -57,65 +64,64 @@ internal static class Founding
         if (!HasData(directory))
             throw new StartRefusedException($"migrate-membership: {directory} is not the directory of a node");
         using var stopped = DirectoryLock.Acquire(new NativeFileSystem(), directory);
-        var cluster = Path.Combine(directory, SingleNodeOptions.ClusterDirectoryName);
-        if (Directory.Exists(cluster))
-            throw new StartRefusedException($"migrate-membership: node {node} already uses the cluster's own membership ({cluster})");
-        Prepare(data, cluster, firstKey: null, time);
+        var cluster = ClusterOf(directory);
+        if (cluster.HasJoined)
+            throw new StartRefusedException($"migrate-membership: node {node} already uses the cluster's own membership ({cluster.Path})");
+        cluster.Create();
+        cluster.Founding = Prepare(data, firstKey: null, time);
         Describe(data, output);
         output.WriteLine($"Start node {node} without --membership and --bootstrap. Give the others --join and --token-file in their place.");
     }
 
-    /// <summary>Gives what <see cref="Init"/> prepared to a node. Of two nodes that start in one data directory, one gets it.</summary>
+    /// <summary>Whether <see cref="Init"/> has run in a data directory, and no node has started there since.</summary>
+    public static bool IsPrepared(string data) => File.Exists(Path.Combine(data, Prepared));
+
+    /// <summary>Gives what <see cref="Init"/> prepared to a new node. Of two nodes that try at once, one gets it.</summary>
     public static void TryClaim(string data, ClusterDirectory directory)
     {
-        var node = Path.GetDirectoryName(directory.Path)!;
-        if (!Directory.Exists(Path.Combine(data, Prepared)) || Directory.Exists(directory.Path) || HasData(node))
-            return;
-        Directory.CreateDirectory(node);
         try
         {
-            Directory.Move(Path.Combine(data, Prepared), directory.Path);
+            directory.Files.Rename(Path.Combine(data, Prepared), Path.Combine(directory.Path, ClusterDirectory.FoundingName));
         }
-        catch (DirectoryNotFoundException)
+        catch (IOException) when (!IsPrepared(data))
         {
-            return; // the other node was first
+            return;
         }
 
-        directory.Files.SyncDirectory(node);
+        directory.Files.SyncDirectory(directory.Path);
         directory.Files.SyncDirectory(data);
     }
 
-    /// <summary>Two membership tables would make two clusters of one database.</summary>
-    /// <exception cref="StartRefusedException">The node is in a membership group, and is started with another table.</exception>
-    public static void RequireSameMembership(SingleNodeOptions node)
+    /// <summary>Two membership tables would make two clusters of one database, and a forgotten <see cref="Init"/> a second database.</summary>
+    /// <exception cref="StartRefusedException">The directory is meant for the cluster's own membership, and the server is started with another table.</exception>
+    public static void RequireSameMembership(ServerOptions options)
     {
-        if (node.Membership is not MembershipChoice.Own && HasJoined(node.NodeDirectory))
-        {
-            throw new StartRefusedException($"{Settings.Membership.Option} {node.Membership.Redacted}: node {node.Name} uses the cluster's own membership; "
-                + $"start it without {Settings.Membership.Option} and {Settings.Bootstrap.Option}");
-        }
+        if (options is SingleNodeOptions { Membership: MembershipChoice.Own })
+            return;
+        var remedy = $"start it with {Settings.Node.Option}, and without {Settings.Membership.Option} and {Settings.Bootstrap.Option}";
+        if (IsPrepared(options.DataDirectory))
+            throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: `graindb init` prepared it for the cluster's own membership; {remedy}");
+        var nodes = options is SingleNodeOptions single ? [single.NodeDirectory] : Directory.GetDirectories(options.DataDirectory);
+        if (Array.Find(nodes, HasJoined) is { } joined)
+            throw new StartRefusedException($"node {Path.GetFileName(joined)} in {options.DataDirectory} uses the cluster's own membership; {remedy}");
     }
 
     /// <summary>Whether a node has ever run in this directory.</summary>
     public static bool HasData(string node) => File.Exists(Path.Combine(node, "node.json"));
 
-    /// <summary>Whether the node of this directory has joined a membership group, or begins one.</summary>
-    private static bool HasJoined(string node) =>
-        new ClusterDirectory(Path.Combine(node, SingleNodeOptions.ClusterDirectoryName)) is { Authority: not null } directory && (directory.Founding ?? (object?)directory.Certificate) is not null;
+    private static ClusterDirectory ClusterOf(string node) => new(Path.Combine(node, SingleNodeOptions.ClusterDirectoryName));
 
-    private static void Prepare(string data, string target, ApiKey? firstKey, TimeProvider time)
+    private static bool HasJoined(string node) => ClusterOf(node).HasJoined;
+
+    /// <summary>Writes the files for the operator.</summary>
+    private static FoundingFile Prepare(string data, ApiKey? firstKey, TimeProvider time)
     {
         var authority = Authority.Create(time.GetUtcNow());
         var token = JoinToken.Create(Authority.FingerprintOf(authority.Certificate));
-        var stored = token.ToStored("first", time.GetUtcNow(), JoinTokenLimits.DefaultLifetime);
         SecretFile.Write(Path.Combine(data, TokenFile), token.Text);
-        var directory = new ClusterDirectory(target + ".new");
-        Grains.Node.DurableFile.Replace(directory.Files, Path.Combine(data, AuthorityFile), System.Text.Encoding.ASCII.GetBytes(authority.Certificate + "\n"));
-        directory.Create();
-        (directory.Authority, directory.FirstKey) = (authority.Certificate + "\n", firstKey);
-        directory.Founding = new ClusterRecord(ClusterRecord.CurrentFormat, Founder: null, authority, [stored], MembershipTableContent.Empty(""));
-        Directory.Move(directory.Path, target);
-        directory.Files.SyncDirectory(Path.GetDirectoryName(target)!);
+        DurableFile.Replace(new NativeFileSystem(), Path.Combine(data, AuthorityFile), Encoding.ASCII.GetBytes(authority.Certificate + "\n"));
+        var stored = token.ToStored("first", time.GetUtcNow(), JoinTokenLimits.DefaultLifetime);
+        return new FoundingFile(new ClusterRecord(ClusterRecord.CurrentFormat, Founder: null, authority, [stored], MembershipTableContent.Empty("")), firstKey);
     }
 
     private static void Describe(string data, TextWriter output)

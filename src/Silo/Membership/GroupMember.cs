@@ -1,7 +1,9 @@
 using System.Net;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Membership.Files;
@@ -17,6 +19,8 @@ namespace GrainDb.Silo.Membership;
 /// </summary>
 internal sealed class GroupMember : IAsyncDisposable
 {
+    private const int MaxJoinsAtOnce = 2;
+
     private static readonly TimeSpan TickInterval = ReplicationOptions.Default.HeartbeatInterval;
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(4);
@@ -32,6 +36,7 @@ internal sealed class GroupMember : IAsyncDisposable
     private readonly ILogger _logger;
     private volatile NodeCertificate _certificate;
     private Task _running = Task.CompletedTask;
+    private int _joins;
 
     private GroupMember(SingleNodeOptions options, Sender self, DirectoryLock held, NodeCertificate certificate, TimeProvider time, ILoggerFactory logging)
     {
@@ -59,7 +64,10 @@ internal sealed class GroupMember : IAsyncDisposable
     public LeaderLink Link { get; }
 
     /// <summary>The silo for which greetings vouch; null while none runs.</summary>
-    public RunningSilo? Silo { get; set; }
+    public string? Silo { get; set; }
+
+    /// <summary>A node's state in the database, as the newest silo of this process last saw it; null if that does not know the node.</summary>
+    public Func<string, NodeState?> StateOf { get; set; } = _ => null;
 
     /// <summary>Cancelled when the process is asked to stop.</summary>
     public CancellationToken Stopping { get; private init; }
@@ -69,8 +77,7 @@ internal sealed class GroupMember : IAsyncDisposable
     public static async Task<GroupMember> StartAsync(SingleNodeOptions options, TimeProvider time, ILoggerFactory logging, CancellationToken stopping)
     {
         var directory = new ClusterDirectory(options.ClusterDirectory);
-        Founding.TryClaim(options.DataDirectory, directory);
-        if (!System.IO.Directory.Exists(directory.Path) && (options.Join.Count == 0 || options.TokenFile is null))
+        if (!System.IO.Directory.Exists(directory.Path) && !Founding.IsPrepared(options.DataDirectory) && (options.Join.Count == 0 || options.TokenFile is null))
             throw new StartRefusedException(Enrolment.WhyNot(options, null));
         System.IO.Directory.CreateDirectory(options.NodeDirectory);
         directory.Create();
@@ -97,12 +104,16 @@ internal sealed class GroupMember : IAsyncDisposable
     public async Task JoinAsync()
     {
         while (await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), LeaderPatience, Stopping) is null)
-            await (_running.IsFaulted ? _running : Task.CompletedTask);
+            Stopping.ThrowIfCancellationRequested();
         await RenewAsync(Stopping);
     }
 
+    /// <summary>A node that was just removed first lets another one take its vote. It may be the only voter.</summary>
     public async ValueTask DisposeAsync()
     {
+        var budget = new TimeBudget(_time, LeaderPatience / 2);
+        while (StateOf(Self.Node) == NodeState.Removed && Replica.Leader is not null && !budget.IsOver)
+            await budget.TryPauseAsync(TickInterval / 4);
         await _ending.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Replica.DisposeAsync();
@@ -116,10 +127,10 @@ internal sealed class GroupMember : IAsyncDisposable
     private async Task StartAsync()
     {
         await RefuseCopyAsync();
-        await Replica.TickAsync(isLeaderKnown: false);
+        await Replica.TickAsync(isLeaderKnown: false, StateOf);
         var authority = Directory.Authority;
         _port.MapOpen(Calls.Authority, _ => Task.FromResult(authority));
-        _port.MapOpen(Calls.Join, order => Link.AskAsync(Calls.Certify, order with { Token = order.Token ?? "" }, LeaderPatience, CancellationToken.None));
+        _port.MapOpen(Calls.Join, ForwardJoinAsync);
         _port.Map(Calls.Greet, AnswerAsync);
         _port.Map(Calls.Promise, request => Task.FromResult(Replica.Value?.Promise(request)));
         _port.Map(Calls.Append, request => Task.FromResult(Replica.Value?.Append(request)));
@@ -147,8 +158,21 @@ internal sealed class GroupMember : IAsyncDisposable
             throw new StartRefusedException(Roll.NameInUse(other).Reason);
     }
 
-    private Greeting Greet() =>
-        new(Self, Replica.Value?.Replica.Id, Silo?.Address, Silo?.IsRemoved() == true, KnownVersion: null, _addresses.Entries, _addresses.Digest);
+    /// <summary>Anybody can ask to join, so only a few requests at a time go on to the leader. A newcomer that gets no answer asks again.</summary>
+    private async Task<CertificateAnswer?> ForwardJoinAsync(CertificateOrder order)
+    {
+        try
+        {
+            return Interlocked.Increment(ref _joins) > MaxJoinsAtOnce ? null
+                : await Link.AskAsync(Calls.Certify, order with { Token = order.Token ?? "" }, LeaderPatience, CancellationToken.None);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _joins);
+        }
+    }
+
+    private Greeting Greet() => new(Self, Replica.Value?.Replica.Id, Silo, KnownVersion: null, _addresses.Entries, _addresses.Digest);
 
     private async Task<GreetingAnswer?> AnswerAsync(Greeting greeting)
     {
@@ -167,7 +191,7 @@ internal sealed class GroupMember : IAsyncDisposable
             timer.Period = Link.IsLeaderKnown ? TickInterval : TickInterval / 4;
             try
             {
-                await Replica.TickAsync(Link.IsLeaderKnown);
+                await Replica.TickAsync(Link.IsLeaderKnown, StateOf);
                 if (_addresses.Entries is var entries && entries != saved)
                     (Directory.Addresses, saved) = (entries, entries);
             }
@@ -197,19 +221,16 @@ internal sealed class GroupMember : IAsyncDisposable
         var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, cancellationToken);
         try
         {
-            if (answer?.Certificate is { } certificate)
-                MembershipLog.Renewed(_logger, (_certificate = Directory.Certificate = NodeCertificate.Of(certificate, key)).End);
-            else
+            if (answer?.Certificate is not { } certificate)
                 MembershipLog.NotRenewed(_logger, _certificate.End, answer?.Verdict.Reason ?? "the membership group has no leader");
+            else if (NodeCertificate.Of(certificate, key) is var renewed && renewed.End > _time.GetUtcNow())
+                MembershipLog.Renewed(_logger, (_certificate = Directory.Certificate = renewed).End);
+            else
+                MembershipLog.NotRenewed(_logger, _certificate.End, "the new one has ended already; the clock of this node or of the group's leader is wrong");
         }
-        catch (IOException exception)
+        catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             MembershipLog.NotRenewed(_logger, _certificate.End, exception.Message);
         }
     }
 }
-
-/// <summary>The silo of this process.</summary>
-/// <param name="Address">Its address with its generation.</param>
-/// <param name="IsRemoved">Whether its node was removed from the database.</param>
-internal sealed record RunningSilo(string Address, Func<bool> IsRemoved);

@@ -9,15 +9,15 @@ namespace GrainDb.Silo.Membership;
 /// </summary>
 /// <param name="member">The process.</param>
 /// <param name="self">The silo.</param>
-/// <param name="isRemoved">Whether the node was removed from the database.</param>
+/// <param name="loss">Is told if the silo is declared dead before it has started.</param>
 /// <param name="membership">Orleans' view, which this table refreshes when the leader tells of a change. Late, because it depends on this table.</param>
 /// <param name="time">The clock.</param>
-internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails self, Func<bool> isRemoved, Func<IClusterMembershipService> membership, TimeProvider time)
+internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails self, SiloLoss loss, Func<IClusterMembershipService> membership, TimeProvider time)
     : IMembershipTable, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    private readonly RunningSilo _silo = new(self.SiloAddress.ToParsableString(), isRemoved);
+    private readonly string _silo = self.SiloAddress.ToParsableString();
     private readonly CancellationTokenSource _disposed = new();
     private volatile TableAnswer? _last;
     private volatile bool _isAlone;
@@ -38,8 +38,13 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
         var entrance = new Entrance(member.Self, OneNodePerName.NewRow(self, time).ToRow());
         var name = new NameWait(time);
         member.Silo = _silo;
-        while (await member.Link.AskAsync(Calls.Enter, entrance, Patience, cancellationToken) is not { } verdict || !name.IsDone(verdict))
+        while (await member.Link.AskAsync(Calls.Enter, entrance, Patience, cancellationToken) is var verdict && (verdict is null || !name.IsDone(verdict)))
+        {
+            if (verdict?.Kind == VerdictKind.Dead)
+                loss.Report(SiloLoss.DeclaredDead); // the process cancels this start
             await Task.Delay(Pause, time, cancellationToken);
+        }
+
         member.Link.Heard = Refresh;
     }
 
@@ -50,7 +55,7 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
     public async Task<MembershipTableData> ReadAll()
     {
         var isStopping = member.Stopping.IsCancellationRequested;
-        if (!_isAlone && await member.Link.AskAsync(Calls.ReadTable, new TableRead(_silo.Address, WantsTurn: isStopping), Patience, _disposed.Token) is { } answer)
+        if (!_isAlone && await member.Link.AskAsync(Calls.ReadTable, new TableRead(_silo, WantsTurn: isStopping), Patience, _disposed.Token) is { } answer)
             _last = answer;
         else
             _isAlone = isStopping && _last is not null ? true : throw NoLeader();
@@ -71,7 +76,7 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
 
     public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion)
     {
-        var write = new RowWrite(_silo.Address, entry.ToRow(), etag, tableVersion.VersionEtag);
+        var write = new RowWrite(_silo, entry.ToRow(), etag, tableVersion.VersionEtag);
         if (!_isAlone && await member.Link.AskAsync(Calls.WriteRow, write, Patience, _disposed.Token) is { } verdict)
             return verdict.Kind == VerdictKind.Done;
         if (write.Row.Silo != write.By)
@@ -94,7 +99,7 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
     public void Dispose()
     {
         _disposed.Cancel();
-        if (ReferenceEquals(member.Silo, _silo))
+        if (member.Silo == _silo)
             member.Silo = null;
     }
 

@@ -2,6 +2,7 @@ using GrainDb.Engine.Membership;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Membership.Leading;
 
@@ -29,7 +30,7 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
     public GroupLeader? Leader => _leader is { Value.IsOver: false } leader ? leader : null;
 
     /// <summary>One caller at a time.</summary>
-    public async Task TickAsync(bool isLeaderKnown)
+    public async Task TickAsync(bool isLeaderKnown, Func<string, NodeState?> stateOf)
     {
         if (_value is { BrokenReason: { } reason })
         {
@@ -52,7 +53,7 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
             _leader = value.Leader is { } leading ? new GroupLeader(leading, node, directory, addresses, time, logger) : null;
         }
 
-        _leader?.Tick();
+        _leader?.Tick(stateOf);
         if (_untilCompact.IsOver)
         {
             _untilCompact = new TimeBudget(time, CompactInterval);
@@ -71,6 +72,7 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
 
     private ReplicatedValue Open()
     {
+        var damage = Directory.Exists(directory.ReplicaPath) ? "its id is missing" : null;
         if (directory.Replica is { } known)
         {
             try
@@ -81,20 +83,25 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
             }
             catch (Exception exception) when (exception is (WalCorruptionException and not UnknownFormatException) or InvalidDataException)
             {
-                var aside = directory.ReplicaPath + ".damaged";
                 directory.Replica = null;
-                if (Directory.Exists(directory.ReplicaPath))
-                {
-                    DeleteIfExists(aside);
-                    Directory.Move(directory.ReplicaPath, aside);
-                }
-
-                MembershipLog.Damaged(logger, aside, exception.Message);
+                damage = exception.Message;
             }
         }
 
+        if (damage is not null)
+        {
+            var aside = directory.ReplicaPath + ".damaged";
+            if (Directory.Exists(directory.ReplicaPath))
+            {
+                if (Directory.Exists(aside))
+                    Directory.Delete(aside, recursive: true);
+                Directory.Move(directory.ReplicaPath, aside);
+            }
+
+            MembershipLog.Damaged(logger, aside, damage);
+        }
+
         // Nobody hears the new id before its files exist and it is durable.
-        DeleteIfExists(directory.ReplicaPath);
         directory.Files.CreateDirectory(directory.ReplicaPath);
         var identity = new ReplicaIdentity(Guid.NewGuid(), IsFirst: directory.Founding is not null);
         var value = Open(identity);
@@ -112,10 +119,4 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
 
     private ReplicatedValue Open(ReplicaIdentity identity) => new(
         new ReplicatedValueOptions(new(node, identity.Id), directory.ReplicaPath, identity.IsFirst, Guid.NewGuid, static work => _ = Task.Run(work), time), directory.Files, transport);
-
-    private static void DeleteIfExists(string path)
-    {
-        if (Directory.Exists(path))
-            Directory.Delete(path, recursive: true);
-    }
 }

@@ -34,19 +34,28 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
 
     public bool IsLeaderKnown => _leader is { } leader && time.GetElapsedTime(leader.At) < Fresh;
 
+    /// <summary>Ends only with the process. Without greetings every silo of this node would be declared dead.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
         string? announced = null;
         while (true)
         {
-            var leader = await SearchAsync(stopping);
-            if (announced != leader.Node)
-                MembershipLog.Leader(logger, announced = leader.Node);
             using var lost = new CancellationTokenSource();
-            for (var found = leader; found is not null; found = await GreetAsync(found.Address, found, stopping))
+            try
             {
-                _leader = found with { Lost = lost.Token };
-                Heard?.Invoke(found.Version);
+                var leader = await SearchAsync(stopping);
+                if (announced != leader.Node)
+                    MembershipLog.Leader(logger, announced = leader.Node);
+                for (var found = leader; found is not null; found = await GreetAsync(found.Address, found, stopping))
+                {
+                    _leader = found with { Lost = lost.Token };
+                    Heard?.Invoke(found.Version);
+                }
+            }
+            catch (Exception exception) when (!stopping.IsCancellationRequested)
+            {
+                MembershipLog.GreetingFailed(logger, exception);
+                await Task.Delay(SearchInterval, time, stopping);
             }
 
             _leader = null;

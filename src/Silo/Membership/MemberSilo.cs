@@ -1,7 +1,8 @@
 using System.Net.Security;
+using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Access;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Silo.Clustering;
+using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Trust;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
@@ -22,7 +23,7 @@ internal static class MemberSilo
     {
         var founder = member.Directory.Origin?.Founder;
         plan.Node.BootstrapNodes = [founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder];
-        return plan with { AddMembership = silo => Add(silo, member) };
+        return plan with { ClusterId = Settings.ClusterId.Default!, AddMembership = silo => Add(silo, member) }; // certificates tell clusters apart
     }
 
     private static void Add(ISiloBuilder silo, GroupMember member)
@@ -30,12 +31,17 @@ internal static class MemberSilo
         silo.Services.AddSingleton<IJoinTokens>(new JoinTokens(member, TimeProvider.System));
         silo.Services.AddSingleton(services =>
         {
-            var topology = new Lazy<IClusterTopology>(services.GetRequiredService<IClusterTopology>);
             var view = new Lazy<IClusterMembershipService>(services.GetRequiredService<IClusterMembershipService>);
-            return new GroupMembershipTable(member, services.GetRequiredService<ILocalSiloDetails>(), () => topology.Value.IsRemoved, () => view.Value, TimeProvider.System);
+            return new GroupMembershipTable(member, services.GetRequiredService<ILocalSiloDetails>(), services.GetRequiredService<SiloLoss>(), () => view.Value, TimeProvider.System);
         });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<GroupMembershipTable>());
         silo.Services.AddSingleton<IMembershipTable>(services => services.GetRequiredService<GroupMembershipTable>());
+        silo.AddStartupTask((services, _) =>
+        {
+            var meta = services.GetRequiredService<MetaCache>();
+            member.StateOf = node => meta.Current?.FindNode(node)?.State;
+            return Task.CompletedTask;
+        });
         silo.Configure<ClusterMembershipOptions>(options => options.UseLivenessGossip = false); // the leader tells every change
         silo.UseTls(tls =>
         {

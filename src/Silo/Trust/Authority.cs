@@ -15,8 +15,8 @@ internal sealed record Authority(string Certificate, string Key)
     private const int Years = 30;
     private const int SerialBytes = 16;
 
-    /// <summary>Certificates begin this much in the past, so that a node with a slow clock accepts them.</summary>
-    private static readonly TimeSpan Backdating = TimeSpan.FromDays(1);
+    /// <summary>All certificates begin here. So a node whose clock is ahead signs none that the others refuse as not valid yet.</summary>
+    private static readonly DateTimeOffset Beginning = DateTimeOffset.UnixEpoch.AddDays(1);
 
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
     private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
@@ -28,7 +28,7 @@ internal sealed record Authority(string Certificate, string Key)
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        using var certificate = request.CreateSelfSigned(now - Backdating, now.AddYears(Years));
+        using var certificate = request.CreateSelfSigned(Beginning, now.AddYears(Years));
         return new Authority(certificate.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 
@@ -58,9 +58,8 @@ internal sealed record Authority(string Certificate, string Key)
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         request.CertificateExtensions.Add(AlternativeNames(hosts));
-        var (begin, end) = (new DateTimeOffset(issuer.NotBefore), new DateTimeOffset(issuer.NotAfter));
-        using var certificate = request.Create(
-            issuer, now - Backdating > begin ? now - Backdating : begin, now + NodeLifetime < end ? now + NodeLifetime : end, RandomNumberGenerator.GetBytes(SerialBytes));
+        var end = new DateTimeOffset(issuer.NotAfter);
+        using var certificate = request.Create(issuer, Beginning, now + NodeLifetime < end ? now + NodeLifetime : end, RandomNumberGenerator.GetBytes(SerialBytes));
         return certificate.ExportCertificatePem();
     }
 

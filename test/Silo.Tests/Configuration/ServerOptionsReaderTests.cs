@@ -182,6 +182,7 @@ public sealed class ServerOptionsReaderTests
                 { [.. OneNode, "--nodes", "3"], "--nodes: not with --node" },
                 { ["--node", "a", "--bootstrap", "a"], "--bootstrap a: needs --membership with file:, postgres: or redis:" },
                 { ["--node", "a", "--advertise", "0.0.0.0"], "--advertise 0.0.0.0: must be the one address at which other nodes reach this one" },
+                { ["--node", "a", "--token-file", "gdbjoin_0123"], "--token-file: this is a join token; write it to a file, and name that in --token-file" },
                 { ["--node", "a", "--join", "https://b"], $"--join https://b: {Hosts}" },
                 { ["--node", "a", "--join", "b:70000"], $"--join b:70000: {Hosts}" },
                 { ["--node", "a", "--membership", "file:/m", "--bootstrap", "a", "--join", "b"], $"--join b: {OnlyOwn}" },

@@ -63,7 +63,7 @@ public sealed class GroupTests
         var (a, b, c) = await members.ThreeVotersAsync();
         var d = await members.JoinAsync("d", a);
 
-        a.Silo = new RunningSilo("127.0.0.1:1@1", () => true);
+        members.Removed = "a";
 
         await Members.AllVoteAsync(b, c, d);
         await members.StopAsync(a, b);

@@ -1,8 +1,12 @@
 using System.Text;
+using System.Text.Json;
+using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Membership;
+using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Membership.Wire;
 using GrainDb.Silo.Trust;
+using Microsoft.Extensions.Configuration;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
@@ -60,10 +64,10 @@ public sealed class JoiningTests
     public async Task Without_a_valid_certificate_of_this_cluster_nobody_reads_the_table()
     {
         await using var members = new Members(new ShiftedTime(days: -800));
-        var authority = new Silo.Membership.Files.ClusterDirectory(Path.Combine(members.Data, "founding")).Founding!.Authority;
+        var authority = JsonSerializer.Deserialize(await File.ReadAllTextAsync(Path.Combine(members.Data, "founding"), Token), FileJson.Default.FoundingFile)!.Record.Authority;
         var a = await members.JoinAsync("a");
         var (now, read) = (TimeProvider.System.GetUtcNow(), new TableRead("", WantsTurn: false));
-        using var valid = ClientOf(authority, now);
+        using var valid = ClientOf(authority, now.AddDays(40)); // signed by a leader whose clock is ahead
         using var ended = ClientOf(authority, now.AddDays(-400));
         using var foreign = ClientOf(Authority.Create(now), now);
         using var none = ClusterClient.Of(a.Trust, own: null);
@@ -106,12 +110,41 @@ public sealed class JoiningTests
     }
 
     [Fact]
+    public async Task With_one_list_for_all_only_its_first_node_begins_the_cluster_even_if_it_started_before_init()
+    {
+        await using var members = new Members();
+        var (port, data) = (TestPorts.Take(), members["later"]);
+        var (join, token) = ($"localhost:{port}", Path.Combine(data, "join.token"));
+        var second = members.StartAsync("b", tokenFile: token, data: data, join: join);
+        var first = members.StartAsync("a", tokenFile: token, data: data, port: port, join: join);
+
+        Founding.Init(data, TextWriter.Null, TimeProvider.System);
+
+        Assert.Equal(["a", "a"], (await Task.WhenAll(first, second).WaitAsync(Hanging.Limit, Token)).Select(member => member.Directory.Origin!.Founder));
+    }
+
+    [Fact]
+    public async Task A_node_that_was_changed_over_too_does_not_begin_a_second_group_beside_the_one_of_its_token()
+    {
+        await using var members = new Members();
+        Directory.CreateDirectory(members["old/b"]);
+        await File.WriteAllTextAsync(members["old/b/node.json"], "{}", Token);
+        Founding.Migrate(members["old"], "b", TextWriter.Null, TimeProvider.System);
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", data: members["old"], join: $"localhost:{TestPorts.Take()}"));
+        Assert.Contains("its token is of another one", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Init_and_migration_refuse_directories_that_are_not_theirs()
     {
         await using var members = new Members();
         var token = await File.ReadAllTextAsync(members.TokenFile, Token);
         Assert.Throws<StartRefusedException>(() => Founding.Init(members.Data, TextWriter.Null, TimeProvider.System));
+        var embedded = ServerOptionsReader.Read(new ConfigurationBuilder().Build(), new Dictionary<string, string> { ["Data"] = members.Data });
+        Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
         await members.StopAsync(await members.StartAsync("a"));
+        Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
         Assert.Throws<StartRefusedException>(() => Founding.Init(members.Data, TextWriter.Null, TimeProvider.System));
         Assert.Throws<StartRefusedException>(() => Founding.Migrate(members.Data, "b", TextWriter.Null, TimeProvider.System));
 

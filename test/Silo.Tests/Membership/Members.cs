@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Membership;
 using GrainDb.Silo.Membership.Wire;
@@ -20,6 +21,9 @@ internal sealed class Members : IAsyncDisposable
     public string Data => _directory["data"];
 
     public string TokenFile => Path.Combine(Data, "join.token");
+
+    /// <summary>The node that the database has removed.</summary>
+    public string? Removed { get; set; }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -46,18 +50,20 @@ internal sealed class Members : IAsyncDisposable
         return member;
     }
 
-    public async Task<GroupMember> StartAsync(string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null)
+    public async Task<GroupMember> StartAsync(
+        string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, int? port = null, string? join = null)
     {
         var settings = new Dictionary<string, string>
         {
             ["Node"] = node,
             ["Data"] = data ?? Data,
-            ["ClusterPort"] = $"{TestPorts.Take()}",
-            ["Join"] = through?.Self.Address ?? "",
+            ["ClusterPort"] = $"{port ?? TestPorts.Take()}",
+            ["Join"] = join ?? through?.Self.Address ?? "",
             ["TokenFile"] = tokenFile ?? TokenFile,
         };
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
         var member = await GroupMember.StartAsync(options, time ?? TimeProvider.System, NullLoggerFactory.Instance, Token);
+        member.StateOf = name => name == Removed ? NodeState.Removed : NodeState.Active;
         lock (_running)
             _running.Add(member);
         return member;

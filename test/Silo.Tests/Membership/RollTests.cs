@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Membership.Leading;
 using GrainDb.Silo.Membership.Wire;
@@ -73,7 +74,7 @@ public sealed class RollTests
 
         Assert.False(Write("c1", "b1", SiloStatus.Dead));
         Assert.False(Write("c1", "c1", SiloStatus.Active));
-        Assert.Equal(VerdictKind.Refused, Enter("c1"));
+        Assert.Equal(VerdictKind.Dead, Enter("c1")); // not Refused, which would end its process
     }
 
     [Fact]
@@ -122,7 +123,7 @@ public sealed class RollTests
         var second = new Sender("a", Guid.NewGuid(), "elsewhere:1");
         for (var round = 0; round < 10; round++)
         {
-            _roll.Hear(new Greeting(second, Guid.NewGuid(), "a2", IsRemoved: false, null, null, 0));
+            _roll.Hear(new Greeting(second, Guid.NewGuid(), "a2", null, null, 0));
             var verdict = _roll.Enter(_table, new Entrance(second, RowOf("a2")), default).Verdict;
             Assert.Equal(VerdictKind.NameInUse, verdict.Kind);
             Assert.Contains("at a:1", verdict.Reason, StringComparison.Ordinal);
@@ -145,6 +146,14 @@ public sealed class RollTests
         Assert.Equal(VerdictKind.Done, Enter("e1"));
         Pass(Roll.Turn.TotalSeconds, "a1", "b1", "c1", "d1", "e1");
         Assert.Equal(VerdictKind.Done, Enter("f1"));
+    }
+
+    [Fact]
+    public void The_database_says_who_may_vote_and_who_was_removed_while_it_was_down()
+    {
+        var nodes = _roll.Nodes([new("a", Guid.Empty), new("z", Guid.Empty)], node => node switch { "a" or "b" => NodeState.Active, "z" => NodeState.Removed, _ => null });
+
+        Assert.Equal([("a", false), ("b", false), ("z", true)], nodes.Select(node => (node.Replica.Node, node.IsRemoved)));
     }
 
     [Fact]
@@ -176,7 +185,7 @@ public sealed class RollTests
 
     private Sender SenderOf(string node) => _senders.TryGetValue(node, out var known) ? known : _senders[node] = new Sender(node, Guid.NewGuid(), $"{node}:1");
 
-    private void Greet(string node, string? silo) => _roll.Hear(new Greeting(SenderOf(node), Guid.Empty, silo, IsRemoved: false, null, null, 0));
+    private void Greet(string node, string? silo) => _roll.Hear(new Greeting(SenderOf(node), Guid.Empty, silo, null, null, 0));
 
     /// <summary>Time passes while these silos greet, and the leader buries the silent ones.</summary>
     private void Pass(double seconds, params string[] greeting)

@@ -14,6 +14,8 @@ namespace GrainDb.Silo.Membership.Files;
 /// <summary>The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and durably. Only the server's user can enter.</summary>
 internal sealed class ClusterDirectory(string path)
 {
+    public const string FoundingName = "founding.json";
+
     public string Path => path;
 
     public IWalFileSystem Files { get; } = new NativeFileSystem();
@@ -43,12 +45,31 @@ internal sealed class ClusterDirectory(string path)
 
     public Origin? Origin { get => Read("origin.json", FileJson.Default.Origin); set => Write("origin.json", value, FileJson.Default.Origin); }
 
-    public NodeAddress[]? Addresses { get => Read("addresses.json", FileJson.Default.NodeAddressArray); set => Write("addresses.json", value, FileJson.Default.NodeAddressArray); }
+    /// <summary>Null also if the file is damaged: other nodes tell the addresses again.</summary>
+    public NodeAddress[]? Addresses
+    {
+        get
+        {
+            try
+            {
+                return Read("addresses.json", FileJson.Default.NodeAddressArray);
+            }
+            catch (StartRefusedException)
+            {
+                return null;
+            }
+        }
+
+        set => Write("addresses.json", value, FileJson.Default.NodeAddressArray);
+    }
 
     public ReplicaIdentity? Replica { get => Read("replica.json", FileJson.Default.ReplicaIdentity); set => Write("replica.json", value, FileJson.Default.ReplicaIdentity); }
 
-    /// <summary>The first value of the group. It exists only on the first node, until the group has that value.</summary>
-    public ClusterRecord? Founding { get => Read("founding.json", FileJson.Default.ClusterRecord); set => Write("founding.json", value, FileJson.Default.ClusterRecord); }
+    /// <summary>It exists only on the first node, until the group has its first value.</summary>
+    public FoundingFile? Founding { get => Read(FoundingName, FileJson.Default.FoundingFile); set => Write(FoundingName, value, FileJson.Default.FoundingFile); }
+
+    /// <summary>Whether the node has joined a group, or begins one.</summary>
+    public bool HasJoined => Files.FileExists(In(FoundingName)) || Files.FileExists(In(Configuration.SingleNodeOptions.CertificateFile));
 
     /// <summary>The admin key that <c>init</c> gave out. It exists only on the first node, until that has created the database and stored the key.</summary>
     public ApiKey? FirstKey { get => Read("first-key.json", FileJson.Default.ApiKey); set => Write("first-key.json", value, FileJson.Default.ApiKey); }
@@ -92,12 +113,13 @@ internal sealed class ClusterDirectory(string path)
     private void Write<T>(string name, T? value, JsonTypeInfo<T> type) => WriteText(name, value is null ? null : JsonSerializer.Serialize(value, type));
 
     private StartRefusedException Damaged(string name, Exception cause) =>
-        new($"{In(name)} is damaged; delete {path}, and let the node join again with a token. Its data stays", cause);
+        new($"{In(name)} is damaged; restore it, or delete {path} and let the node join again with a token. If it is the only voter, begin the membership anew", cause);
 }
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(ClusterRecord))]
+[JsonSerializable(typeof(FoundingFile))]
 [JsonSerializable(typeof(Origin))]
 [JsonSerializable(typeof(NodeAddress[]))]
 [JsonSerializable(typeof(ReplicaIdentity))]

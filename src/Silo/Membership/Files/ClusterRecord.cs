@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Access;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Trust;
 
@@ -13,6 +14,11 @@ internal sealed record ClusterRecord(int Format, string? Founder, Authority Auth
 {
     public const int CurrentFormat = 1;
 }
+
+/// <summary>What a group begins with.</summary>
+/// <param name="Record">Its first value.</param>
+/// <param name="FirstKey">The admin key that <c>init</c> gave out; null if the database exists.</param>
+internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey);
 
 /// <summary>Where a node's cluster port is.</summary>
 /// <param name="Node">The node.</param>

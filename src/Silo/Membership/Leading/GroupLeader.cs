@@ -3,6 +3,8 @@ using System.Text.Json;
 using GrainDb.Engine.Membership;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Membership.Wire;
@@ -24,6 +26,8 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    private static readonly Verdict BadToken = new(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
+
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Lock _gate = new(); // guards the roll and the two fields after it
     private readonly Roll _roll = new();
@@ -38,7 +42,8 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
     public ValueLeader Value => value;
 
     /// <summary>Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.</summary>
-    public void Tick()
+    /// <param name="stateOf">A node's state in the database; null if this node does not know it.</param>
+    public void Tick(Func<string, NodeState?> stateOf)
     {
         var passed = time.GetElapsedTime(_ticked);
         _ticked = time.GetTimestamp();
@@ -47,9 +52,9 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         lock (_gate)
             _roll.Advance(passed < Hold ? passed : Hold); // more means that this process stood still
         if (_burying.IsCompleted)
-            _burying = BurySilentAsync();
+            _burying = LoggedAsync(BurySilentAsync());
         if (_changingVoters.IsCompleted && _record is not null)
-            _changingVoters = ChangeVotersAsync();
+            _changingVoters = LoggedAsync(ChangeVotersAsync(stateOf));
     }
 
     /// <summary>Notes a greeting, and returns the table's version as soon as the sender does not know it. Null if this leader is not confirmed.</summary>
@@ -96,6 +101,8 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
     /// <summary>An order without a token comes from a node that has shown a valid certificate.</summary>
     public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order)
     {
+        if (order.Token is not null && _record is { } known && value.IsConfirmed && !IsValid(known, order.Token))
+            return new CertificateAnswer(BadToken); // anybody can send this, so it must not take a turn
         if (await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null)) is not { } verdict)
             return null;
         if (verdict.Kind != VerdictKind.Done)
@@ -122,11 +129,13 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
 
     private Verdict Admit(ClusterRecord record, CertificateOrder order)
     {
-        var token = JoinToken.Parse(order.Token!);
-        if (token is null || !record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow()))
-            return new Verdict(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
+        if (!IsValid(record, order.Token!))
+            return BadToken;
         return SettingRules.IsName(order.Sender.Node) ? _roll.FindRival(order.Sender) ?? Verdict.Done : new Verdict(VerdictKind.Refused, "the node's name is invalid");
     }
+
+    private bool IsValid(ClusterRecord record, string text) =>
+        JoinToken.Parse(text) is { } token && record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow());
 
     private bool TryTakeTurn(string silo, out Task changed)
     {
@@ -155,14 +164,31 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
             MembershipLog.Buried(logger, row.SiloName, row.Silo);
     }
 
-    private async Task ChangeVotersAsync()
+    private async Task ChangeVotersAsync(Func<string, NodeState?> stateOf)
     {
         var voters = value.Voters;
-        Interfaces.Replicas.ReplicaDescriptor[]? wanted;
+        ReplicaDescriptor[]? wanted;
         lock (_gate)
-            wanted = voters.IsJoint ? voters.Voters : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters));
-        if (wanted is not null && await value.ChangeVotersAsync(wanted) is null)
-            MembershipLog.Voters(logger, string.Join(", ", wanted.Select(voter => voter.Node)));
+            wanted = voters.IsJoint ? voters.Voters : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters, stateOf));
+        if (wanted is null)
+            return;
+        var names = string.Join(", ", wanted.Select(voter => voter.Node));
+        if (await value.ChangeVotersAsync(wanted) is { } failure)
+            MembershipLog.LeaderFailed(logger, $"the voters cannot be changed to {names}: {failure.Detail}");
+        else
+            MembershipLog.Voters(logger, names);
+    }
+
+    private async Task LoggedAsync(Task work)
+    {
+        try
+        {
+            await work;
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            MembershipLog.LeaderFailed(logger, exception.Message);
+        }
     }
 
     /// <param name="decide">Runs under the gate. Returns the answer, and the record to store before it is given; null for none.</param>
@@ -194,15 +220,19 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
             return null;
         if (!read.Found)
         {
-            if (directory.Founding is { } first)
-                await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(first, FileJson.Default.ClusterRecord), Timestamp.Zero);
+            if (directory.Founding is { } founding)
+                await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(founding.Record, FileJson.Default.ClusterRecord), Timestamp.Zero);
             return null;
         }
 
         if (_record is null)
             directory.Founding = null;
         if (read.Version != _version)
-            Publish(JsonSerializer.Deserialize(read.Value.Span, FileJson.Default.ClusterRecord)!, read.Version);
+        {
+            var record = JsonSerializer.Deserialize(read.Value.Span, FileJson.Default.ClusterRecord)!;
+            Publish(record.Format == ClusterRecord.CurrentFormat ? record : throw new InvalidDataException($"a newer version wrote format {record.Format}; upgrade this node"), read.Version);
+        }
+
         return _record;
     }
 

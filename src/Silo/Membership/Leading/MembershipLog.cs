@@ -32,4 +32,10 @@ internal static partial class MembershipLog
 
     [LoggerMessage(9109, LogLevel.Error, "this node cannot use its files of the membership group, and tries again: {Reason}")]
     public static partial void FilesFailed(ILogger logger, string reason);
+
+    [LoggerMessage(9110, LogLevel.Warning, "the leader of the membership group failed, and tries again: {Reason}")]
+    public static partial void LeaderFailed(ILogger logger, string reason);
+
+    [LoggerMessage(9111, LogLevel.Error, "greeting the membership group failed unexpectedly; this node tries again")]
+    public static partial void GreetingFailed(ILogger logger, Exception exception);
 }

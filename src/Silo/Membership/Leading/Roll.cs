@@ -1,5 +1,6 @@
 using GrainDb.Engine.Membership;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Membership.Wire;
 
@@ -51,12 +52,16 @@ internal sealed class Roll
 
     public TimeSpan SilenceOf(string silo) => _now - _silos.GetValueOrDefault(silo).At;
 
-    /// <summary>All nodes that were heard, and the voters that were not.</summary>
-    public List<GroupNode> Nodes(IEnumerable<ReplicaDescriptor> voters) =>
+    /// <summary>The nodes of the voters, and the other nodes of the database that were heard. A node with the data of another database gets no vote.</summary>
+    /// <param name="voters">The present voters.</param>
+    /// <param name="stateOf">A node's state in the database; null if that does not know it.</param>
+    public List<GroupNode> Nodes(IReadOnlyList<ReplicaDescriptor> voters, Func<string, NodeState?> stateOf) =>
     [
         .. _nodes.Values.Where(node => node.Greeting.Replica is not null)
-            .Select(node => new GroupNode(new(node.Greeting.Sender.Node, node.Greeting.Replica!.Value), _now - node.At, node.Greeting.IsRemoved))
-            .Concat(voters.Select(voter => new GroupNode(voter, _now + Recently, IsRemoved: false))).DistinctBy(node => node.Replica.Node),
+            .Select(node => (Replica: new ReplicaDescriptor(node.Greeting.Sender.Node, node.Greeting.Replica!.Value), Silence: _now - node.At))
+            .Where(node => stateOf(node.Replica.Node) is not null || voters.Any(voter => voter.Node == node.Replica.Node))
+            .Concat(voters.Select(voter => (Replica: voter, Silence: _now + Recently))).DistinctBy(node => node.Replica.Node)
+            .Select(node => new GroupNode(node.Replica, node.Silence, stateOf(node.Replica.Node) == NodeState.Removed)),
     ];
 
     /// <summary>Null if no other process with the sender's name was heard recently.</summary>
@@ -73,7 +78,7 @@ internal sealed class Roll
     {
         var (sender, row) = entrance;
         if (table.Find(row.Silo) is { } own)
-            return (own.Status == SiloStatus.Dead ? new Verdict(VerdictKind.Refused, $"silo {row.Silo} was declared dead") : Verdict.Done, null);
+            return (own.Status == SiloStatus.Dead ? new Verdict(VerdictKind.Dead) : Verdict.Done, null);
         if (FindRival(sender) is { } rival)
             return (rival, null);
 

@@ -15,6 +15,7 @@ namespace GrainDb.Silo.Membership.Wire;
 /// </summary>
 internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own, ILoggerFactory logging) : IHttpApplication<HttpContext>, IAsyncDisposable
 {
+    private const int MaxConnections = 4096;
     private const int MaxOpenRequestBytes = 128 << 10;
     private const int MaxRequestBytes = 8 << 20;
 
@@ -39,6 +40,7 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (false, Patience, MaxOpenRequestBytes);
+            kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Listen(endpoint, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;

@@ -17,11 +17,10 @@ internal sealed record Sender(string Node, Guid Process, string Address);
 /// <param name="Sender">The node.</param>
 /// <param name="Replica">Its replica of the group's value; null while it has none.</param>
 /// <param name="Silo">The silo that runs in its process; null while none does.</param>
-/// <param name="IsRemoved">Whether it was removed from the database.</param>
 /// <param name="KnownVersion">The leader holds its answer for a moment while the table has this version; null for an answer at once.</param>
 /// <param name="Addresses">Its address book; null if the receiver's was equal.</param>
 /// <param name="Digest">Of its address book.</param>
-internal sealed record Greeting(Sender Sender, Guid? Replica, string? Silo, bool IsRemoved, int? KnownVersion, NodeAddress[]? Addresses, long Digest);
+internal sealed record Greeting(Sender Sender, Guid? Replica, string? Silo, int? KnownVersion, NodeAddress[]? Addresses, long Digest);
 
 /// <param name="Sender">The node that answers.</param>
 /// <param name="Version">The table's version; null unless that node leads the group.</param>
@@ -80,6 +79,9 @@ internal enum VerdictKind
 
     /// <summary>Another process of this name was heard a moment ago. It may just have ended.</summary>
     NameInUse,
+
+    /// <summary>The silo was declared dead before it heard that it had a row. Only a new silo can enter.</summary>
+    Dead,
 
     /// <summary>Nothing happened, and asking again does not help.</summary>
     Refused,
