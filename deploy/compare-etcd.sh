@@ -128,8 +128,8 @@ done
 runtime=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
 build() { dotnet "$@" --nologo -v quiet >"$scratch/build" 2>&1 || { cat "$scratch/build"; fail "the build failed"; }; }
 build build "$repository/test/Tools/LoadTool" -c Release
-if [ -z "${BINARY:-}" ]; then # as it is deployed. The lock files are those of the portable build.
-    build publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained -p:NuGetLockFilePath=obj/native.lock.json
+if [ -z "${BINARY:-}" ]; then # with native code. The lock files are those of the portable build.
+    build publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained -p:PublishReadyToRun=true -p:NuGetLockFilePath=obj/native.lock.json
 fi
 version="GrainDb ${BINARY:-$(git -C "$repository" describe --always --dirty 2>/dev/null || echo unknown)}"
 export GRAINDB_BINARY=${BINARY:-$repository/src/Silo/bin/Release/net10.0/$runtime/publish/graindb}
