@@ -1,53 +1,59 @@
-# Three nodes on one host, with Redis for their membership. How to use it: docs/operations/deploy.md.
+# Three nodes on one host. How to use it: docs/operations/deploy.md.
 name: graindb
 
-x-node: &node
+x-container: &container
   image: graindb:latest
   pull_policy: never # the image is not published, so one of this name in a registry is not ours
-  init: true # a node that was declared dead ends by a signal, which process 1 would ignore
-  restart: unless-stopped
-  stop_grace_period: 20s
+  read_only: true
+  tmpfs: [/tmp]
   cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-node: &node
+  <<: *container
+  restart: unless-stopped
+  stop_grace_period: 20s # a node needs at most 15 s to hand over its ranges
   ulimits: { core: 0 }
-  depends_on: [membership]
+  depends_on: { init: { condition: service_completed_successfully } }
   environment:
-    GrainDb__Membership: redis:membership:6379
-    GrainDb__Bootstrap: node1,node2,node3
-    GrainDb__InsecureNetwork: 172.29.87.0/24
+    GrainDb__Join: node1,node2,node3
+    GrainDb__TokenFile: /etc/graindb/join.token
+    GrainDb__Http: https://0.0.0.0:8080
+  healthcheck:
+    test: [CMD, curl, --fail, --silent, --insecure, "https://localhost:8080/health/ready"]
+    interval: 5s
+    start_period: 1m
 
 services:
+  # It runs at every `up`, but creates a database only while no node has any data. So a node1 that lost its volume joins the others.
+  init:
+    <<: *container
+    network_mode: none
+    entrypoint: [sh, -ec]
+    command:
+      - |
+        data=$$(find /var/lib/graindb /mnt/node2 /mnt/node3 -mindepth 1 -maxdepth 1)
+        [ -n "$$data" ] || graindb init
+        [ ! -e /var/lib/graindb/join.token ] || mv /var/lib/graindb/join.token /etc/graindb/
+    volumes: ["node1:/var/lib/graindb", "node2:/mnt/node2:ro", "node3:/mnt/node3:ro", "token:/etc/graindb"]
   node1:
     <<: *node
-    command: [--node, node1, --advertise, 172.29.87.11]
-    networks: { cluster: { ipv4_address: 172.29.87.11 } }
+    command: [--node, node1, --advertise, node1]
     ports: ["127.0.0.1:8081:8080"]
-    volumes: ["node1:/home/app"]
+    volumes: ["node1:/var/lib/graindb", "token:/etc/graindb"]
   node2:
     <<: *node
-    command: [--node, node2, --advertise, 172.29.87.12]
-    networks: { cluster: { ipv4_address: 172.29.87.12 } }
+    command: [--node, node2, --advertise, node2]
     ports: ["127.0.0.1:8082:8080"]
-    volumes: ["node2:/home/app"]
+    volumes: ["node2:/var/lib/graindb", "token:/etc/graindb"]
   node3:
     <<: *node
-    command: [--node, node3, --advertise, 172.29.87.13]
-    networks: { cluster: { ipv4_address: 172.29.87.13 } }
+    command: [--node, node3, --advertise, node3]
     ports: ["127.0.0.1:8083:8080"]
-    volumes: ["node3:/home/app"]
-  membership:
-    image: redis:7
-    command: [redis-server, --appendonly, "yes", --appendfsync, always]
-    restart: unless-stopped
-    networks: { cluster: { ipv4_address: 172.29.87.10 } }
-    volumes: ["membership:/data"]
-
-# Every container in this network can read and change all data without a key. Give your programs another network to the nodes.
-networks:
-  cluster:
-    ipam: { config: [{ subnet: 172.29.87.0/24 }] }
+    volumes: ["node3:/var/lib/graindb", "token:/etc/graindb"]
 
 volumes:
   node1:
   node2:
   node3:
-  membership:
+  token:
