@@ -12,6 +12,17 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbNodeDown",instance="a"}', value: 1 }]
 
+  - name: NodeKeepsDying fires; one comeback does not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_node_comebacks_total{job="graindb",instance="a"}', values: 0+1x20 }
+      - { series: 'graindb_node_comebacks_total{job="graindb",instance="b"}', values: 0x5 1x14 }
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbNodeKeepsDying",instance="a"}', value: 1 }]
+
   - name: NotScraped fires; another job does not hide it
     interval: 1m
     input_series:

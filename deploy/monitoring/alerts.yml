@@ -10,6 +10,13 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           description: See docs/operations/troubleshooting.md#nodes-and-ranges
 
+      - alert: GrainDbNodeKeepsDying
+        expr: increase(graindb_node_comebacks_total[15m]) > 2
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is declared dead again and again"
+          description: See docs/operations/membership.md#a-node-that-was-declared-dead
+
       - alert: GrainDbNotScraped
         expr: absent(up{job="graindb"})
         for: 5m

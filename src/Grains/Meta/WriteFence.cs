@@ -14,7 +14,9 @@ internal readonly struct WriteFence(MetaCache meta)
     private readonly MetaSnapshot? _before = meta.Current;
 
     /// <summary>Why the write must not begin; null if it may.</summary>
-    public Failure? Refusal => _before is { IsFenced: true } ? Failure.NotApplied(ErrorCode.Unavailable, Replacing) with { RetryAfter = TimeSpan.FromSeconds(1) } : null;
+    public Failure? Refusal => _before is { IsFenced: true }
+        ? Failure.NotApplied(ErrorCode.Unavailable, $"{Replacing} (job {_before.RunningJob!.Job.Id})") with { RetryAfter = TimeSpan.FromSeconds(1) }
+        : null;
 
     /// <summary>The failure of a write that may have met the fence.</summary>
     public static Failure Doubt => Failure.Unknown(ErrorCode.OutcomeUnknown, $"{Replacing}; the write may have happened, and may be lost with its keyspace");

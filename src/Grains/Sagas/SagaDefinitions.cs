@@ -40,7 +40,7 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
         var canonical = SagaDefinitionJson.Encode(definition);
         var stored = new StoredSagaDefinition(definition.Name, definition.Version, SagaDefinitionJson.HashOf(canonical), canonical);
         var write = SagaRows.Put(SagaKeys.Definition(definition.Name, definition.Version), canonical, ConditionKind.NotExists);
-        var result = await rows.WriteAsync([write], stamp, timeout);
+        var result = await rows.WriteAsync([write], stamp, mayRepeatStamp: true, timeout);
         if (result.Failure is null)
             return new SagaDefinitionAnswer { Definition = stored, IsNew = true, IsRepeated = result.IsRepeated };
         if (result.Failure.Code != ErrorCode.VersionMismatch)

@@ -73,7 +73,7 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
             writes.Add(SagaRows.Put(SagaKeys.Over(id, index.UpdatedAt), new SagaOver(id, index.Definition, index.Version).Encode(), ConditionKind.None));
         if (index.HasEnded && append.From > 0)
             writes.Add(new KeyWrite(SagaKeys.Index(id, hasEnded: false), WriteKind.Delete, default, "", WriteCondition.None, null));
-        var result = await rows.WriteAsync([.. writes], append.Stamp, timeout);
+        var result = await rows.WriteAsync([.. writes], append.Stamp, mayRepeatStamp: false, timeout);
         return result switch
         {
             { Failure: null, IsRepeated: true } => (SagaAppendOutcome.Repeated, null),
@@ -92,7 +92,7 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
     /// <returns><c>Failure</c> says why the answer is unknown, or that another request has used the key.</returns>
     public async Task<(Failure? Failure, bool IsRepeated)> FindRepeatedAsync(string id, IdempotencyStamp stamp, TimeSpan timeout)
     {
-        var result = await rows.WriteAsync([NeverApplied(id)], stamp, timeout);
+        var result = await rows.WriteAsync([NeverApplied(id)], stamp, mayRepeatStamp: true, timeout);
         return result.Failure switch
         {
             null => (null, result.IsRepeated),

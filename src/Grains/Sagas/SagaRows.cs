@@ -15,11 +15,17 @@ internal sealed class SagaRows(MetaCache meta, RangeCalls calls, TimeProvider ti
     private const string ContentType = "application/json";
 
     /// <summary>Commits writes to one range atomically.</summary>
-    /// <remarks>A write with a stamp is not repeated here: the range would answer as if another request had written it. The saga's driver reads its log instead.</remarks>
-    public ValueTask<WriteResult> WriteAsync(KeyWrite[] writes, IdempotencyStamp? stamp, TimeSpan timeout) => timeout <= TimeSpan.Zero
+    /// <param name="writes">The rows.</param>
+    /// <param name="stamp">The idempotency key of the request; null for none.</param>
+    /// <param name="mayRepeatStamp">
+    /// Whether a write with a stamp is sent again when its answer is lost. The range then answers as if another request had written it. So a saga's driver
+    /// does not repeat, and reads its log instead.
+    /// </param>
+    /// <param name="timeout">The time for all attempts.</param>
+    public ValueTask<WriteResult> WriteAsync(KeyWrite[] writes, IdempotencyStamp? stamp, bool mayRepeatStamp, TimeSpan timeout) => timeout <= TimeSpan.Zero
         ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
         : calls.WriteAsync(
-            new WriteAttempts(stamp is null ? meta.NewWriteId() : WriteId.None, HasKey: false),
+            new WriteAttempts(stamp is null || mayRepeatStamp ? meta.NewWriteId() : WriteId.None, HasKey: stamp is not null && mayRepeatStamp),
             (snapshot, sent) => Route(snapshot, writes[0].Key) is { } range
                 ? calls.Leader(range.Id).WriteAsync(new RangeWrite(writes, range.Generation) { Idempotency = stamp, Id = sent.Id, IsRepetition = sent.IsRepetition })
                 : new(WriteResult.Failed(NotCreated)),

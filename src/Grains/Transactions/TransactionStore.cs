@@ -33,15 +33,15 @@ internal sealed class TransactionStore(
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var late = Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time");
-        while (true)
+        for (var patience = RegistrationPatience; ; patience *= 1.5) // on a busy node every registration may be slow
         {
             var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
             var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
             for (var looks = 0; ; looks++)
             {
                 // A node that was killed refuses the call at once. The next look needs its pause then too.
-                var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(RegistrationPatience), time, cancellationToken)
-                    : ((Task)beginning).WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken);
+                var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(patience), time, cancellationToken)
+                    : ((Task)beginning).WaitAsync(budget.AtMost(patience), time, cancellationToken);
                 await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 var isOver = beginning.IsCompletedSuccessfully || budget.IsOver || cancellationToken.IsCancellationRequested;
                 if (!isOver && nodes.IsAnySilent() && (looks > 0 || !beginning.IsCompleted))

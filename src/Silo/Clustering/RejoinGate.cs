@@ -40,13 +40,13 @@ internal sealed partial class RejoinGate(
         try
         {
             var rows = (await table.PeekAsync(attempt)).Members.Select(member => member.Item1).Where(row => row.Status != SiloStatus.Dead && !IsOwn(row)).ToList();
-            if (rows.Find(row => row.SiloName == self.Name) is { } successor)
+            if (rows.Find(row => row.SiloName == self.Name && HasHeartbeats(row)) is { } successor)
             {
                 throw new StartRefusedException($"node {self.Name} was replaced by a node of the same name at {successor.SiloAddress.Endpoint} on host {successor.HostName}; "
                     + "each node needs a name of its own (--node)");
             }
 
-            foreach (var row in rows.Where(MustAnswer).OrderByDescending(row => row.SiloAddress.Equals(_silent)))
+            foreach (var row in rows.Where(row => row.Status == SiloStatus.Active && HasHeartbeats(row)).OrderByDescending(row => row.SiloAddress.Equals(_silent)))
             {
                 (_silent, awaited) = (row.SiloAddress, $"node {row.SiloName} at {row.SiloAddress.Endpoint}");
                 await ReachAsync(row.SiloAddress.Endpoint, attempt);
@@ -68,11 +68,10 @@ internal sealed partial class RejoinGate(
     private bool IsOwn(MembershipEntry row) => row.SiloAddress.Endpoint.Equals(self.SiloAddress.Endpoint) && row.HostName == self.DnsHostName;
 
     /// <summary>A silo without heartbeats may be gone with its host, and no other may be left to declare it dead. Orleans lets a joining silo do that.</summary>
-    private bool MustAnswer(MembershipEntry row)
+    private bool HasHeartbeats(MembershipEntry row)
     {
         var lastSign = row.IAmAliveTime > row.StartTime ? row.IAmAliveTime : row.StartTime;
-        return row.Status == SiloStatus.Active
-            && time.GetUtcNow().UtcDateTime - lastSign <= options.Value.IAmAliveTablePublishTimeout * options.Value.NumMissedTableIAmAliveLimit;
+        return time.GetUtcNow().UtcDateTime - lastSign <= options.Value.IAmAliveTablePublishTimeout * options.Value.NumMissedTableIAmAliveLimit;
     }
 
     /// <summary>A handshake needs both directions of the link.</summary>

@@ -13,6 +13,9 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     private readonly RunningCalls _requests = new();
     private volatile Target? _target;
 
+    /// <summary>Not the same as having no target: a host that is given up during its start may still build its routes.</summary>
+    private volatile bool _isClosed;
+
     public IFeatureCollection Features { get; } = new FeatureCollection();
 
     /// <summary>Takes the application's requests from here. Call this before you add middleware.</summary>
@@ -36,14 +39,14 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     /// <summary>Takes no more requests, and leaves the process's server running. Completes when the running requests are answered.</summary>
     public Task CloseAsync()
     {
-        _target = null;
+        (_isClosed, _target) = (true, null);
         return _requests.CloseAsync();
     }
 
     public Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
-        where TContext : notnull => serve(this);
+        where TContext : notnull => _isClosed ? Task.CompletedTask : serve(this);
 
-    public Task StopAsync(CancellationToken cancellationToken) => _target is null ? Task.CompletedTask : stop(cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) => _isClosed || _target is null ? Task.CompletedTask : stop(cancellationToken);
 
     public void Dispose()
     {

@@ -127,10 +127,13 @@ public sealed class Server : IAsyncDisposable
             var group = _group = Build(plans, front, start, comebacks.IsAway, shutdown);
             var starting = StartAsync(group, start);
             var failure = await RunAsync(group, starting, comebacks, shutdown.Token);
+            Task GiveUpAllAsync() => Task.WhenAll(group.GiveUpAsync(), front.StopAsync(CancellationToken.None));
+
+            // A node that wakes up to a signal learns of its death only while HTTP drains.
             if (failure is null && !group.Lost.IsCompleted && (starting.IsCompleted || !comebacks.IsAway))
-                return await WaitForLateStartAsync(starting) ? await StopAsync(group.StopAsync, shutdown.ByOperator) : ExitCode.Success;
+                return await WaitForLateStartAsync(starting) ? await StopAsync(() => group.Lost.IsCompleted ? GiveUpAllAsync() : group.StopAsync(), shutdown.ByOperator) : ExitCode.Success;
             if (shutdown.Token.IsCancellationRequested)
-                return await StopAsync(() => Task.WhenAll(group.GiveUpAsync(), front.StopAsync(CancellationToken.None)), shutdown.ByOperator);
+                return await StopAsync(GiveUpAllAsync, shutdown.ByOperator);
 
             var (node, reason) = failure is null ? await group.Lost : (group.Nodes[0].Name, failure);
             var pause = comebacks.NoteLost(node, reason);
@@ -250,10 +253,11 @@ public sealed class Server : IAsyncDisposable
         {
             await group.GiveUpAsync();
         }
-        catch (TimeoutException exception)
+        catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             _abandoned = true;
-            await _errors.WriteLineAsync($"graindb: node {node} ends because {reason}, and {exception.Message}; start it again");
+            var why = exception is TimeoutException ? exception.Message : $"its silo failed to stop: {exception}";
+            await _errors.WriteLineAsync($"graindb: node {node} ends because {reason}, and {why}; start it again");
             return false;
         }
 
