@@ -15,6 +15,8 @@ internal sealed class DetachableTable(IMembershipTable table, SiloAddress self, 
     private Task? _initialized;
     private volatile bool _isHurried;
 
+    public bool IsDetached => _detached.Task.IsCompleted;
+
     /// <summary>
     /// Until the silo is active, a failed call or a refused status gives the silo up. Orleans would wait up to 4 s before it tries again, and a new silo
     /// takes a fraction of that.
@@ -86,7 +88,7 @@ internal sealed class DetachableTable(IMembershipTable table, SiloAddress self, 
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call, Func<T> whenDetached)
     {
-        if (_detached.Task.IsCompleted)
+        if (IsDetached)
             return whenDetached();
         try
         {
@@ -109,7 +111,7 @@ internal sealed class DetachableTable(IMembershipTable table, SiloAddress self, 
         return _detached.Task;
     }
 
-    /// <summary>No other silo sees this version, because Orleans sends nothing to dead silos.</summary>
+    /// <summary>Orleans takes only a newer version. It tells no other silo of this one, because it gossips only with living silos.</summary>
     private MembershipTableData AllDead()
     {
         var known = view();

@@ -25,7 +25,8 @@ public static class FileMembershipExtensions
             services.GetRequiredService<IClusterMembershipService>(),
             TimeProvider.System,
             services.GetRequiredService<ILogger<SiloDeathWatch>>()));
-        silo.Services.AddSingleton(services => new MembershipTurn(directory, TimeProvider.System, services.GetRequiredService<ILogger<MembershipTurn>>()));
+        silo.Services.AddSingleton(services => new MembershipTurn(
+            directory, services.GetRequiredService<DetachableTable>(), TimeProvider.System, services.GetRequiredService<ILogger<MembershipTurn>>()));
         if (hasOtherProcesses)
             silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<SiloDeathWatch>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<MembershipTurn>());

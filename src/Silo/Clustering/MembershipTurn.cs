@@ -4,7 +4,7 @@ namespace GrainDb.Silo.Clustering;
 /// Lets silos that start or stop together write their status one after the other. This only saves time. Without it, one of two concurrent writes fails,
 /// and Orleans repeats it after 2 to 4 seconds. So a silo that does not get its turn within <see cref="Patience"/> continues without it.
 /// </summary>
-public sealed partial class MembershipTurn(string directory, TimeProvider time, ILogger<MembershipTurn> logger)
+internal sealed partial class MembershipTurn(string directory, DetachableTable table, TimeProvider time, ILogger<MembershipTurn> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Longer than a few other silos need for their turns.</summary>
@@ -32,6 +32,8 @@ public sealed partial class MembershipTurn(string directory, TimeProvider time, 
 
     private async Task TakeAsync(CancellationToken cancellationToken)
     {
+        if (table.IsDetached)
+            return; // it writes nothing, and must not wait for a silo that hangs in its turn
         try
         {
             _turn ??= await FileLock.TakeAsync(Path.Combine(directory, "turn.lock"), Patience, time);

@@ -64,6 +64,7 @@ public static class SiloClustering
                 options.IAmAliveTablePublishTimeout = ExternalHeartbeat;
         });
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = ResponseTimeout);
+        silo.ReplaceStalledConnections();
         silo.Configure<DeploymentLoadPublisherOptions>(options => options.DeploymentLoadPublisherRefreshTime = LoadReportInterval);
         silo.Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false); // only the dashboard has one, and the check wakes an idle node twice a second
         silo.UseSiloMetadata(new Dictionary<string, string>

@@ -14,6 +14,9 @@ public sealed class ComebackTests
     /// <summary>How long a node is away. Zero in a short run, which ends the fault as soon as the node is declared dead.</summary>
     private static readonly TimeSpan AwayFor = TimeSpan.FromSeconds(FaultRun.Duration is null && !Promised.IsMeasured ? 0 : 10);
 
+    /// <summary>TCP repeats a lost packet after about 13 s, and then not before 26 s.</summary>
+    private static readonly TimeSpan BetweenRetransmissions = TimeSpan.FromSeconds(16);
+
     /// <summary>Requests may take longer than a node is away, so that none is cut short by its own time limit.</summary>
     private static readonly WorkloadOptions Patient = new() { Patience = new ClientPatience(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(30)) };
 
@@ -62,6 +65,20 @@ public sealed class ComebackTests
         Promised.Within(LongestWait + run.StalledBetween(slowest.Invoked, slowest.Returned), waited, "a request");
     }
 
+    /// <summary>The third node vouches for both, so neither is declared dead. Only a time can show a connection that TCP keeps silent.</summary>
+    [LongFact]
+    public async Task Two_nodes_that_were_cut_off_from_each_other_talk_again_soon()
+    {
+        Assert.SkipWhen(AwayFor == TimeSpan.Zero, "only with GRAINDB_FAULTS_MEASURE or GRAINDB_FAULTS_SECONDS");
+        var network = CutNetworkTests.NewNetwork();
+        await using var run = await FaultRun.StartAsync(new WorkloadOptions(), network, null, TestContext.Current.CancellationToken);
+        network.Cut(run.Cluster.Nodes[0], run.Cluster.Nodes[1]);
+        await run.LoadAsync(BetweenRetransmissions);
+        network.Heal(run.Cluster.Nodes);
+        await run.WholeAgainAsync("the link is back", ServesAgainWithin); // as the first node sees it, which has to ask the second
+        await FinishAsync(run);
+    }
+
     /// <returns>When the fault began and ended.</returns>
     private static async Task<(TimeSpan From, TimeSpan To)> AwayAsync(FaultRun run, ClusterNode victim, string what, Action begin, Action end)
     {
@@ -82,8 +99,8 @@ public sealed class ComebackTests
         }
 
         var to = run.History.Now;
-        await run.WritesAgainAsync($"{victim.Name} returns", to, [victim], ServesAgainWithin);
         await run.UntilAsync(() => victim.Comebacks > comebacks, $"{victim.Name} does not say that it is back");
+        await run.WritesAgainAsync($"{victim.Name} returns", to, [victim], ServesAgainWithin); // not before: the old silo may still forward a write
         await run.WholeAgainAsync($"{victim.Name} is back");
         return (from, to);
     }

@@ -87,14 +87,14 @@ internal sealed class FaultRun : IAsyncDisposable
     }
 
     /// <summary>Waits until all nodes run, and all replicas of all ranges are there and up to date; says when.</summary>
-    public async Task WholeAgainAsync(string what)
+    public async Task WholeAgainAsync(string what, TimeSpan? within = null)
     {
         var since = History.Now;
         var missing = await Cluster.WholeAsync(_cancellationToken);
         var took = History.Now - since;
         Report.Say($"{what}: all replicas up to date after {took.TotalMilliseconds:0} ms{AndStalled(StalledSince(since))}");
         Assert.True(missing is null, $"{what}: after {took.TotalSeconds:0} s still not up to date: {missing}");
-        Promised.Within(WholeAgainWithin + StalledSince(since), took, $"{what}: being whole again");
+        Promised.Within((within ?? WholeAgainWithin) + StalledSince(since), took, $"{what}: being whole again");
     }
 
     /// <summary>Waits until such an operation is done; says when.</summary>
