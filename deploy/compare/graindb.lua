@@ -2,7 +2,7 @@
 dofile(os.getenv('LUA') .. '/common.lua')
 
 local keyspace = '/v1/kv/default/'
-local octets = { ['Content-Type'] = 'application/octet-stream' }
+local octets = { ['Content-Type'] = 'application/octet-stream', Authorization = wrk.headers.Authorization }
 local if_there = { ['Content-Type'] = 'application/octet-stream', ['If-Match'] = '*' }
 
 local requests = {
