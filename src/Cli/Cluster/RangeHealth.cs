@@ -4,7 +4,9 @@ using GrainDb.Cli.Running;
 namespace GrainDb.Cli.Cluster;
 
 /// <summary>What the states of its replicas mean for a range.</summary>
-internal static class RangeHealth
+/// <param name="nodes">The nodes of the cluster.</param>
+/// <param name="list">The answer of <c>GET /v1/ranges</c>.</param>
+internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
 {
     public const string Healthy = "healthy";
     public const string Degraded = "degraded";
@@ -12,9 +14,17 @@ internal static class RangeHealth
     /// <summary>No majority can take a write. An eventual range may still serve the level <c>one</c>.</summary>
     public const string Unavailable = "unavailable";
 
+    private const int UsualReplicas = 3;
+
+    private readonly bool _hasEnoughNodes = nodes.Count(node => node.Text("state") == "active") >= UsualReplicas;
+    private readonly HashSet<string?> _askedForFew = [.. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString())];
+
     public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
 
-    public static string Of(JsonElement range)
+    /// <summary>Whether a range still has the one replica with which its database began.</summary>
+    public bool LacksReplicas(JsonElement range) => _hasEnoughNodes && range.Items("replicas").Count < UsualReplicas && !_askedForFew.Contains(range.Text("keyspace"));
+
+    public string Of(JsonElement range)
     {
         var replicas = range.Items("replicas");
         var working = replicas.Where(Works).Select(NodeOf).ToHashSet();
@@ -23,7 +33,7 @@ internal static class RangeHealth
         var voters = configuration.Items("voters") is { Count: > 0 } known ? known : replicas;
         if (!HasMajority(voters) || (configuration.Flag("joint") && !HasMajority(configuration.Items("outgoing"))))
             return Unavailable;
-        return replicas.TrueForAll(Works) ? Healthy : Degraded;
+        return replicas.TrueForAll(Works) && !LacksReplicas(range) ? Healthy : Degraded;
 
         bool HasMajority(List<JsonElement> members) => members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
     }

@@ -14,8 +14,10 @@ internal sealed class StatusVerb() : Verb("status", """
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var lists = await Task.WhenAll(ListAsync("nodes"), ListAsync("ranges"), ListAsync("operations"));
-        var (nodes, ranges, operations) = (lists[0], lists[1].ToLookup(RangeHealth.Of), lists[2].FindAll(Operations.IsRunning));
+        var answers = await Task.WhenAll(GetAsync("nodes"), GetAsync("ranges"), GetAsync("operations"));
+        var (nodes, operations) = (answers[0].Items("nodes"), answers[2].Items("operations").FindAll(Operations.IsRunning));
+        var judge = new RangeHealth(nodes, answers[1]);
+        var ranges = answers[1].Items("ranges").ToLookup(judge.Of);
         var (healthy, degraded, unavailable) = (ranges[RangeHealth.Healthy].Count(), ranges[RangeHealth.Degraded].Count(), ranges[RangeHealth.Unavailable].Count());
         var up = nodes.Count(node => node.Flag("live"));
         var health = unavailable > 0 ? RangeHealth.Unavailable : degraded > 0 || up < nodes.Count ? RangeHealth.Degraded : RangeHealth.Healthy;
@@ -27,7 +29,7 @@ internal sealed class StatusVerb() : Verb("status", """
         if (!context.Output.IsJson)
         {
             PrintNodes(context.Output, nodes);
-            PrintRanges(context.Output, unhealthyRanges);
+            PrintRanges(context.Output, unhealthyRanges, judge);
             if (operations.Count > 0)
                 context.Output.Line();
             operations.ForEach(operation => context.Output.Line(Operations.Describe(operation)));
@@ -35,9 +37,11 @@ internal sealed class StatusVerb() : Verb("status", """
 
         return health == RangeHealth.Healthy ? ExitCode.Success : ExitCode.No;
 
-        async Task<List<JsonElement>> ListAsync(string name) => (await context.Connection.GetAsync($"/v1/{name}", cancellationToken)).Member(name) is { ValueKind: JsonValueKind.Array } list
-            ? [.. list.EnumerateArray()]
-            : throw new JsonException($"It has no list of {name}.");
+        async Task<JsonElement> GetAsync(string name)
+        {
+            var answer = await context.Connection.GetAsync($"/v1/{name}", cancellationToken);
+            return answer.Member(name) is { ValueKind: JsonValueKind.Array } ? answer : throw new JsonException($"It has no list of {name}.");
+        }
     }
 
     private static void PrintNodes(Output output, List<JsonElement> nodes)
@@ -48,7 +52,7 @@ internal sealed class StatusVerb() : Verb("status", """
             table.Add(node.Text("name"), node.Flag("live") ? "yes" : "NO", node.Text("state"), node.Text("region"), node.Text("weight"), node.Text("ranges"), node.Text("leads"), node.Text("http"));
     }
 
-    private static void PrintRanges(Output output, List<JsonElement> ranges)
+    private static void PrintRanges(Output output, List<JsonElement> ranges, RangeHealth judge)
     {
         if (ranges.Count == 0)
             return;
@@ -58,7 +62,7 @@ internal sealed class StatusVerb() : Verb("status", """
             foreach (var range in ranges.Take(MaxShownRanges))
             {
                 var problems = range.Items("replicas").Where(replica => !RangeHealth.Works(replica)).Select(replica => $"{replica.Text("node")} is {replica.Text("state")}");
-                table.Add(range.Text("id"), range.Text("keyspace"), RangeHealth.Of(range), string.Join(", ", problems));
+                table.Add(range.Text("id"), range.Text("keyspace"), judge.Of(range), string.Join(", ", judge.LacksReplicas(range) ? problems.Append("too few replicas") : problems));
             }
         }
 
