@@ -1,6 +1,5 @@
 using System.Text.Json;
 using GrainDb.Cli.Cluster;
-using Xunit;
 
 namespace GrainDb.Cli.Tests;
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Membership;
 using GrainDb.Interfaces.Replicas;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Membership;
 
