@@ -14,7 +14,7 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
     /// <summary>No majority can take a write. An eventual range may still serve the level <c>one</c>.</summary>
     public const string Unavailable = "unavailable";
 
-    private const int UsualReplicas = 3;
+    public const int UsualReplicas = 3;
 
     private readonly bool _hasEnoughNodes = nodes.Count(node => node.Text("state") == "active") >= UsualReplicas;
     private readonly HashSet<string?> _askedForFew = [.. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString())];

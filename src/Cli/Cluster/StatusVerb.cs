@@ -28,6 +28,8 @@ internal sealed class StatusVerb() : Verb("status", """
             $"{health}: {up} of {Shown.Count(nodes.Count, "node")} up; {Shown.Count(healthy, "range")} healthy, {degraded} degraded, {unavailable} unavailable");
         if (!context.Output.IsJson)
         {
+            if (nodes.Count < RangeHealth.UsualReplicas)
+                context.Output.Line("With fewer than three nodes, the loss of one can lose data.");
             PrintNodes(context.Output, nodes);
             PrintRanges(context.Output, unhealthyRanges, judge);
             if (operations.Count > 0)

@@ -23,7 +23,10 @@ public sealed record OwnHost(string Name, IPAddress Address)
             throw new FormatException("must be an IP address or a host name");
         try
         {
-            return new OwnHost(text, Dns.GetHostAddresses(text).OrderBy(IPAddress.IsLoopback).ThenBy(found => found.AddressFamily != AddressFamily.InterNetwork).First());
+            address = Dns.GetHostAddresses(text).OrderBy(IPAddress.IsLoopback).ThenBy(found => found.AddressFamily != AddressFamily.InterNetwork).First();
+            return !IPAddress.IsLoopback(address) || text.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+                ? new OwnHost(text, address)
+                : throw new FormatException($"the name stands for {address} here, which no other host reaches; correct /etc/hosts, or give the address");
         }
         catch (Exception exception) when (exception is SocketException or InvalidOperationException)
         {

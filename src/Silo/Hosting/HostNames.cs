@@ -15,6 +15,7 @@ internal sealed class HostNames(RequestDelegate next, ServerOptions options)
     private readonly List<StringSegment> _names =
     [
         "localhost", "127.0.0.1", "[::1]", options.Http.Host.Contains(':', StringComparison.Ordinal) ? $"[{options.Http.Host}]" : options.Http.Host, .. options.AllowedHosts,
+        options.Values.Find(Settings.Advertise)?.Name ?? "localhost",
     ];
 
     public Task InvokeAsync(HttpContext context)

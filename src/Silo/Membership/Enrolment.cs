@@ -72,13 +72,17 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
     private async Task<NodeCertificate?> TryFoundAsync(CancellationToken stopping)
     {
         if (Founding.IsPrepared(options.DataDirectory) && !directory.HasJoined && !Founding.HasData(options.NodeDirectory) && await IsFirstToJoinAsync(stopping))
+        {
+            await RefuseSecondDatabaseAsync(stopping);
             Founding.TryClaim(options.DataDirectory, directory);
+        }
+
         if (directory.Founding is not var (record, firstKey))
             return null;
         if (options.Join.Count > 0 && ReadToken() is { } token && !IsNamedBy(token, record.Authority.Certificate))
         {
             throw new StartRefusedException($"node {self.Node} would begin a cluster, but its token is of another one. "
-                + $"Only one node runs init or migrate-membership; to join the other cluster, delete {directory.Path}");
+                + $"Only one node runs init or migrate-membership; to join the other cluster, delete {directory.Path}. If this is that node, replace the old token");
         }
 
         var founder = firstKey is null ? null : self.Node;
@@ -86,6 +90,18 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
         (directory.Authority, directory.FirstKey, directory.Origin) = (record.Authority.Certificate + "\n", firstKey, new Origin(founder));
         using var key = Authority.NewKey();
         return directory.Certificate = NodeCertificate.Of(record.Authority.Issue(self.Node, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, time.GetUtcNow()), key);
+    }
+
+    /// <summary>Only a node that has joined answers at its cluster port. So somebody has run <c>init</c> again, as after the loss of the first node's disk.</summary>
+    private async Task RefuseSecondDatabaseAsync(CancellationToken stopping)
+    {
+        using var anybody = ClusterClient.Unchecked();
+        var answers = await Task.WhenAll(options.Join.Select(address => anybody.TryAsync(address, Calls.Authority, "", stopping)));
+        if (Array.FindIndex(answers, answer => answer.Answer is not null) is >= 0 and var index)
+        {
+            throw new StartRefusedException($"init prepared a new database in {options.DataDirectory}, but a cluster already runs at {options.Join[index]}. "
+                + $"To join that one, empty the directory and give {Settings.TokenFile.Option} a token of it");
+        }
     }
 
     private async Task<bool> IsFirstToJoinAsync(CancellationToken stopping)

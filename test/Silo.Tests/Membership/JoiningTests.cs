@@ -136,6 +136,17 @@ public sealed class JoiningTests
     }
 
     [Fact]
+    public async Task A_second_init_on_the_new_disk_of_the_first_node_makes_no_second_database()
+    {
+        await using var members = new Members();
+        await using var again = new Members();
+        var (b, port) = (await members.JoinAsync("b"), TestPorts.Take());
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => again.StartAsync("a", port: port, join: $"127.0.0.1:{port},{b.Self.Address}"));
+        Assert.Contains($"a cluster already runs at {b.Self.Address}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Init_and_migration_refuse_directories_that_are_not_theirs()
     {
         await using var members = new Members();
