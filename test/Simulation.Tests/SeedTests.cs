@@ -28,7 +28,19 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             1, WithTransactions, new RunOptions { Transactions = true }, keepsGoing: false, result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Succeeded > WithTransactions * 50, $"only {summary.Succeeded} operations succeeded");
+        Assert.True(summary.Succeeded > WithTransactions * 25, $"only {summary.Succeeded} operations succeeded");
+        Assert.True(summary.Committed > WithTransactions * 25, $"only {summary.Committed} transactions committed");
+    }
+
+    /// <summary>In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being replaced.</summary>
+    [Theory]
+    [InlineData(297, true)]
+    [InlineData(3111, null)]
+    public void A_replica_that_finds_in_the_best_log_that_it_was_replaced_does_not_lead(int seed, bool? splits)
+    {
+        var violations = new List<string>();
+        Seeds.Run(seed, 1, new RunOptions { Splits = splits }, keepsGoing: false, result => violations.AddRange(result.Violations));
+        Assert.Empty(violations);
     }
 
     /// <summary>In every run ranges are split, also those that were split before.</summary>

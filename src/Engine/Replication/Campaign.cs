@@ -76,7 +76,9 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
 
                 if (await AdoptBestAsync(started) is { } failure)
                     return failure;
-                if (!_stopped && HasBestOfQuorum())
+
+                // The best log may say that this replica was replaced. As a leader it would be deleted, and has no part in a split.
+                if (!_stopped && HasBestOfQuorum() && acceptor.Configuration.Contains(acceptor.Id))
                 {
                     if (await TryRaiseClockAsync(started))
                         return null;

@@ -294,7 +294,12 @@ internal sealed class SimulatedNode
         Transactions = null;
     }
 
-    private SimulatedReplica? FindNewest(SimulatedRange range) => _replicas.FindLast(replica => replica.Range == range && replica.Life is not { IsLost: true });
+    /// <summary>A voter comes before a newcomer that was given up. A real node has only one replica of a range.</summary>
+    private SimulatedReplica? FindNewest(SimulatedRange range)
+    {
+        var usable = _replicas.FindAll(replica => replica.Range == range && replica.Life is not { IsLost: true });
+        return usable.FindLast(replica => replica.Acceptor?.Configuration.Contains(replica.Id) != false) ?? usable.LastOrDefault();
+    }
 
     private FaultyFileSystem NewDisk(FaultyFileSystem disk)
     {
