@@ -33,24 +33,46 @@ internal sealed class TransactionStore(
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var late = Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time");
-        for (var patience = RegistrationPatience; ; patience *= 1.5) // on a busy node every registration may be slow
+        var slow = new List<(TransactionId Id, Task<TransactionBegun> Beginning)>();
+        try
         {
-            var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
-            var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
-            for (var looks = 0; ; looks++)
+            while (true)
             {
-                // A node that was killed refuses the call at once. The next look needs its pause then too.
-                var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(patience), time, cancellationToken)
-                    : ((Task)beginning).WaitAsync(budget.AtMost(patience), time, cancellationToken);
-                await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-                var isOver = beginning.IsCompletedSuccessfully || budget.IsOver || cancellationToken.IsCancellationRequested;
-                if (!isOver && nodes.IsAnySilent() && (looks > 0 || !beginning.IsCompleted))
-                    break;
-                if (isOver || (beginning.IsCompleted && looks > 1))
+                var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
+                var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
+                if (!await IsHeldUpAsync(beginning, budget, cancellationToken))
                     return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
-            }
+                slow.Add((id, beginning));
 
-            DiscardAsync(id, beginning).Ignore();
+                // On a busy node every attempt may be slow.
+                if (slow.FindIndex(attempt => attempt.Beginning.IsCompletedSuccessfully) is >= 0 and var index)
+                {
+                    (id, beginning) = slow[index];
+                    slow.RemoveAt(index);
+                    return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+                }
+            }
+        }
+        finally
+        {
+            slow.ForEach(attempt => DiscardAsync(attempt.Id, attempt.Beginning).Ignore());
+        }
+    }
+
+    /// <summary>Waits until a transaction has begun or failed, the time is up, or a silent node may keep it from beginning. Returns true for the last.</summary>
+    private async Task<bool> IsHeldUpAsync(Task beginning, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        for (var looks = 0; ; looks++)
+        {
+            // A node that was killed refuses the call at once. The next look needs its pause then too.
+            var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(RegistrationPatience), time, cancellationToken)
+                : beginning.WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            var isOver = beginning.IsCompletedSuccessfully || budget.IsOver || cancellationToken.IsCancellationRequested;
+            if (!isOver && nodes.IsAnySilent() && (looks > 0 || !beginning.IsCompleted))
+                return true;
+            if (isOver || (beginning.IsCompleted && looks > 1))
+                return false;
         }
     }
 
