@@ -16,7 +16,9 @@ public static class TestPorts
     private const int DefaultFirstEphemeralPort = 32_768;
 
     private static readonly int FirstEphemeralPort = ReadFirstEphemeralPort();
-    private static readonly ConcurrentDictionary<int, bool> Taken = new();
+
+    /// <summary>A UDP socket on each port that this process has given out. Other test programs see it, and it is in the way of no server.</summary>
+    private static readonly ConcurrentBag<Socket> Reservations = [];
 
     /// <summary>
     /// A free port below those that the kernel hands out by itself. It must still be free when the server starts, or starts again, and other tests
@@ -27,8 +29,24 @@ public static class TestPorts
         while (true)
         {
             var port = Random.Shared.Next(LowestPort, Math.Min(FirstTestingHostPort, FirstEphemeralPort));
-            if (Taken.TryAdd(port, true) && IsFree(port))
+            if (TryReserve(port) && IsFree(port))
                 return port;
+        }
+    }
+
+    private static bool TryReserve(int port)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            Reservations.Add(socket);
+            return true;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            return false;
         }
     }
 

@@ -78,6 +78,6 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     [GeneratedRegex(@"^(?:graindb|dotnet)_[a-z0-9_]+(?=[{ ])", RegexOptions.Multiline, MatchMilliseconds)]
     private static partial Regex SampleNames();
 
-    [GeneratedRegex(@"(?<![\w/.-])graindb[._][a-z0-9_.]*[a-z0-9](?:_\*)?", RegexOptions.None, MatchMilliseconds)]
+    [GeneratedRegex(@"(?<![\w/.-])graindb(?!\.tar|\.yaml)[._][a-z0-9_.]*[a-z0-9](?:_\*)?", RegexOptions.None, MatchMilliseconds)]
     private static partial Regex MetricNames();
 }
