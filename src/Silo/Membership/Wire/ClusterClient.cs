@@ -14,9 +14,10 @@ namespace GrainDb.Silo.Membership.Wire;
 internal sealed class ClusterClient : IDisposable
 {
     private const int MaxAnswerBytes = 8 << 20;
+    private const int MaxAttempts = 8;
 
-    /// <summary>Below the second after which TCP repeats its first packet.</summary>
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromMilliseconds(700);
+    /// <summary>Attempts to connect overlap, because TCP repeats its first packet only after a second.</summary>
+    private static readonly TimeSpan AttemptPace = TimeSpan.FromMilliseconds(125);
 
     private readonly HttpClient _http;
 
@@ -82,16 +83,42 @@ internal sealed class ClusterClient : IDisposable
 
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
-        // A name can stand for several nodes, some of them down. Each attempt begins at another one.
         var addresses = await Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
-        Random.Shared.Shuffle(addresses);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(ConnectPatience);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var attempts = new List<Task<Socket>>();
+        try
+        {
+            while (attempts.Count < MaxAttempts)
+            {
+                // A name can stand for several nodes, some of them down. Each attempt begins at another one.
+                Random.Shared.Shuffle(addresses);
+                attempts.Add(ConnectAsync([.. addresses], context.DnsEndPoint.Port, over.Token));
+                await Task.WhenAny([.. attempts, Task.Delay(AttemptPace, over.Token)]);
+                if (attempts.Find(attempt => attempt.IsCompleted) is { } first)
+                {
+                    attempts.Remove(first);
+                    return new NetworkStream(await first, ownsSocket: true);
+                }
+            }
+
+            throw new TimeoutException("it accepts no connection");
+        }
+        finally
+        {
+            await over.CancelAsync();
+            await ((Task)Task.WhenAll(attempts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var late in attempts.Where(attempt => attempt.IsCompletedSuccessfully))
+                (await late).Dispose();
+        }
+    }
+
+    private static async Task<Socket> ConnectAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
+    {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, patience.Token);
-            return new NetworkStream(socket, ownsSocket: true);
+            await socket.ConnectAsync(addresses, port, cancellationToken);
+            return socket;
         }
         catch
         {
