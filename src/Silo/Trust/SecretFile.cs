@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Wal;
 
 namespace GrainDb.Silo.Trust;
 
@@ -12,9 +13,10 @@ internal static class SecretFile
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using var file = new FileStream(path, options);
-        file.Write(Encoding.ASCII.GetBytes(secret + "\n"));
-        file.Flush(flushToDisk: true);
+        using (var file = new FileStream(path, options))
+            file.Write(Encoding.ASCII.GetBytes(secret + "\n"));
+        using var written = new NativeFileSystem().Open(path); // FileStream does not report a failed fsync
+        written.Sync();
     }
 
     public static void CreateDirectory(string path)
