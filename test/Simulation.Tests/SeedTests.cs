@@ -28,8 +28,8 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             1, WithTransactions, new RunOptions { Transactions = true }, keepsGoing: false, result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Succeeded > WithTransactions * 25, $"only {summary.Succeeded} operations succeeded");
-        Assert.True(summary.Committed > WithTransactions * 25, $"only {summary.Committed} transactions committed");
+        Assert.True(summary.Succeeded > WithTransactions * 45, $"only {summary.Succeeded} operations succeeded");
+        Assert.True(summary.Committed > WithTransactions * 45, $"only {summary.Committed} transactions committed");
     }
 
     /// <summary>In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being replaced.</summary>
