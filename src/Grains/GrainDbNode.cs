@@ -61,6 +61,7 @@ public static class GrainDbNode
         services.AddSingleton(storage);
         services.AddSingleton(provider => new DatabaseTime(provider.GetRequiredService<TimeProvider>(), HybridLogicalClock.DefaultMaxOffset));
         services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<DatabaseTime>(), HybridLogicalClock.DefaultMaxOffset));
+        services.AddSingleton<FarNodes>();
         services.AddSingleton<LiveNodes>();
         services.AddSingleton<LocalRanges>();
         services.AddSingleton<MetaCache>();

@@ -44,6 +44,6 @@ public readonly record struct WriteAttempts(WriteId Id, bool HasKey)
 
         if (Unanswered is null || (IsRepetition && failure.Code == ErrorCode.VersionMismatch) || WriteIdFaults.TrustRefusal)
             return result;
-        return failure.Retryable ? null : WriteResult.Failed(Unanswered);
+        return failure is { Retryable: true, Code: not ErrorCode.RegionUnreachable } ? null : WriteResult.Failed(Unanswered);
     }
 }

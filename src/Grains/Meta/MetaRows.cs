@@ -21,6 +21,9 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
     /// <summary>Whether the default eventual keyspace was created once: it is not created again when it was deleted. A database of before has none.</summary>
     public bool HadCache { get; init; }
 
+    /// <summary>The regions in the order in which they joined. None is ever taken out, so a place in this list can stand for its region. Null in a database of before.</summary>
+    public string[]? Regions { get; init; }
+
     /// <summary>The id that the first range behind the meta range gets.</summary>
     public const long FirstRangeId = 1;
 
@@ -78,13 +81,20 @@ internal sealed record NodeRow(string Name, Guid Incarnation, string Region, dou
     /// <summary>The <see cref="RecordFormat"/> from which on a node reads writes with ids: no write gets one before all nodes do.</summary>
     public const int KnowsWriteIds = 5;
 
+    /// <summary>The <see cref="RecordFormat"/> from which on a node knows homes, readers and failovers: no keyspace gets regions before all nodes do.</summary>
+    public const int KnowsRegions = 6;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = KnowsWriteIds;
+    public const int CurrentRecordFormat = KnowsRegions;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all nodes do. Zero, as of nodes of earlier versions: none.
     /// </summary>
     public int RecordFormat { get; init; }
+
+    /// <summary>Whether the node holds nothing but a replica of the meta range.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsWitness { get; init; }
 
     /// <summary>Whether a node that is draining is removed from the cluster when it holds nothing any more.</summary>
     public bool IsLeaving { get; init; }

@@ -49,6 +49,7 @@ internal sealed class MetaSnapshot
             .ToFrozenDictionary(
                 region => region.Key,
                 region => new HashRing(catalog.RingVersion, region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()));
+        Regions = [.. (catalog.Regions ?? []).Union(ranges.Where(range => range.Id == RangeId.Meta).Select(range => RegionOf(range.Replicas[0].Node)).OfType<string>(), StringComparer.Ordinal)];
         WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
     }
 
@@ -154,6 +155,16 @@ internal sealed class MetaSnapshot
     public bool IsBeingRestored(string keyspace) => RunningJob?.Job is { Kind: BackupJobKind.Restore } job && job.Keyspaces.Contains(keyspace);
 
     public NodeRow? FindNode(string name) => Nodes.FirstOrDefault(node => node.Name == name);
+
+    /// <summary>All regions that the database has or had, in the order in which they joined. Keyspaces of the first start are at home in the first.</summary>
+    public IReadOnlyList<string> Regions { get; }
+
+    /// <summary>The region of a node; null if there is no such node.</summary>
+    public string? RegionOf(string node) => FindNode(node)?.Region;
+
+    /// <summary>Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. Null if that is not known.</summary>
+    public HomeRule? RuleOf(RangeDescriptor range) =>
+        FindKeyspace(range.Keyspace)?.Keyspace.Regions?.RuleFor(range.Start) ?? (RegionOf(range.Replicas[0].Node) is { } region ? new HomeRule("", region) : null);
 
     /// <summary>Nodes that count as lost.</summary>
     public FrozenSet<string> Lost { get; }

@@ -11,6 +11,9 @@ public sealed class NodeOptions
     /// <summary>Region of the node.</summary>
     public string Region { get; set; } = "local";
 
+    /// <summary>Whether the node only votes for the meta range, as the third place beside two regions. It holds no keys of clients.</summary>
+    public bool IsWitness { get; set; }
+
     /// <summary>Relative capacity: above 0, at most 1000.</summary>
     public double Weight { get; set; } = 1;
 

@@ -135,7 +135,7 @@ internal sealed class DatabaseMembership(
             // The condition of the write ensures that only one database is created. If there already is one, the write is refused.
             var keyspace = SystemKeyspaces.MetaKeyspace with { ReplicationFactor = meta.MetaRange.Replicas.Length };
             await meta.TryCreateAsync(
-                new CatalogRow(Guid.NewGuid(), CatalogRow.FirstRangeId, RingVersion: 0),
+                new CatalogRow(Guid.NewGuid(), CatalogRow.FirstRangeId, RingVersion: 0) { Regions = [node.Region] },
                 [
                     MetaChange.Put(MetaRows.KeyspaceKey(SystemKeyspaces.Meta), new KeyspaceRow(keyspace, KeyspaceState.Active)),
                     MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), meta.MetaRange),
@@ -162,16 +162,17 @@ internal sealed class DatabaseMembership(
                 return snapshot;
             if (known is { State: NodeState.Removed })
                 known = null; // its name is free for a node with another data directory
-            var row = (known ?? new NodeRow(node.Name, storage.Identity.Incarnation, node.Region, node.Weight, NodeState.Active, node.HttpEndpoint)) with
+            var row = (known ?? new NodeRow(node.Name, storage.Identity.Incarnation, node.Region, node.Weight, NodeState.Active, node.HttpEndpoint) { IsWitness = node.IsWitness }) with
             {
                 Incarnation = storage.Identity.Incarnation,
                 Http = node.HttpEndpoint,
                 RecordFormat = NodeRow.CurrentRecordFormat,
                 IsEmpty = known is { State: NodeState.Draining } && !storage.Replicas.Values.Any(replica => replica.IsOpened) && hints.Store is { Count: 0, Lost.Count: 0 },
             };
-            if (row == known)
+            if (row == known && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
                 return snapshot;
             var catalog = known is null ? snapshot.Catalog with { RingVersion = snapshot.Catalog.RingVersion + 1 } : snapshot.Catalog;
+            catalog = catalog with { Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)] };
             await meta.TryChangeAsync(snapshot, catalog, [MetaChange.Put(MetaRows.NodeKey(node.Name), row)], cancellationToken);
             snapshot = meta.Current!;
         }

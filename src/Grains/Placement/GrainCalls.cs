@@ -15,6 +15,7 @@ internal static class GrainCalls
     /// <summary>Why certainly no grain ran; null when one may have run.</summary>
     public static Failure? WhyRejected(Exception exception) => exception switch
     {
+        PlacementUnavailableException { IsRegionUnreachable: true } => Failure.NotApplied(ErrorCode.RegionUnreachable, exception.Message),
         PlacementUnavailableException => Failure.NotApplied(ErrorCode.Unavailable, exception.Message),
         OrleansMessageRejectionException and not SiloUnavailableException => Failure.NotApplied(ErrorCode.Unavailable, "the node that was called is stopping, or has stopped"),
         _ => null,

@@ -3,8 +3,11 @@ using System.Collections.Frozen;
 
 namespace GrainDb.Grains.Placement;
 
-/// <summary>Which nodes the membership table holds active, by their stable names. Asked for every call between nodes, so each snapshot is looked through once.</summary>
-internal sealed class LiveNodes(IClusterMembershipService membership)
+/// <summary>
+/// The nodes that are up, by their stable names: those that the membership table holds active, and those of other regions that answer on their links.
+/// Asked for every call between nodes, so each snapshot is looked through once.
+/// </summary>
+internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? far = null)
 {
     private readonly ConcurrentDictionary<string, SiloAddress> _stopping = new(StringComparer.Ordinal);
     private volatile View? _view;
@@ -15,6 +18,33 @@ internal sealed class LiveNodes(IClusterMembershipService membership)
 
     /// <summary>All active nodes.</summary>
     public IReadOnlyList<string> Names() => Current().Silos.Keys;
+
+    /// <summary>The silo of a node of this Orleans cluster; null when it is not active, or in another region. Only such a silo can be named to Orleans.</summary>
+    public SiloAddress? FindNear(string node) => IsFar(node) ? null : Find(node);
+
+    /// <summary>Whether a node is in the Orleans cluster of another region, up or not.</summary>
+    public bool IsFar(string node) => Current().Far.ContainsKey(node);
+
+    /// <summary>Whether the database has regions with Orleans clusters of their own.</summary>
+    public bool HasFarNodes => Current().Far.Count > 0;
+
+    /// <summary>Regions of which no node answers.</summary>
+    public IReadOnlySet<string> UnreachableRegions => Current().Unreachable;
+
+    /// <summary>The region of a node if no node of that region answers; otherwise null.</summary>
+    public string? UnreachableRegionOf(string node) =>
+        Current() is { Unreachable.Count: > 0 } view && view.Far.TryGetValue(node, out var found) && view.Unreachable.Contains(found.Region) ? found.Region : null;
+
+    /// <summary>Returns a live node through which a grain of a region can be called; null if the region is in this Orleans cluster.</summary>
+    /// <exception cref="PlacementUnavailableException">No node of the region answers.</exception>
+    public string? EntranceTo(string region, GrainId grain)
+    {
+        var view = Current();
+        if (view.Unreachable.Contains(region))
+            throw PlacementUnavailableException.OfRegion(region);
+        var nodes = view.Far.Where(node => node.Value.Region == region && node.Value.Silo is not null).Select(node => node.Key).OrderByDescending(CanLead).ToList();
+        return nodes.Count == 0 ? null : nodes[(int)(grain.GetUniformHashCode() % (uint)Math.Max(1, nodes.Count(CanLead)))];
+    }
 
     /// <summary>Reads the membership table now: a node that became active a moment ago may not be known here yet.</summary>
     public async Task RefreshAsync(CancellationToken cancellationToken) => await membership.Refresh(default, cancellationToken);
@@ -62,13 +92,21 @@ internal sealed class LiveNodes(IClusterMembershipService membership)
 
     private View Current()
     {
-        var snapshot = membership.CurrentSnapshot;
-        if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot))
+        var (snapshot, others) = (membership.CurrentSnapshot, far?.All);
+        if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot) && ReferenceEquals(view.Others, others))
             return view;
-        var active = snapshot.Members.Values.Where(member => member.Status == SiloStatus.Active).GroupBy(member => member.Name, StringComparer.Ordinal);
-        return _view = new View(snapshot, active.ToFrozenDictionary(
-            silos => silos.Key, silos => silos.MaxBy(silo => silo.SiloAddress.Generation)!.SiloAddress, StringComparer.Ordinal));
+
+        var silos = snapshot.Members.Values
+            .Where(member => member.Status == SiloStatus.Active)
+            .GroupBy(member => member.Name, StringComparer.Ordinal)
+            .ToDictionary(named => named.Key, named => named.MaxBy(silo => silo.SiloAddress.Generation)!.SiloAddress, StringComparer.Ordinal);
+        var elsewhere = (others?.Where(node => !silos.ContainsKey(node.Key)) ?? []).ToFrozenDictionary(StringComparer.Ordinal);
+        foreach (var (name, node) in elsewhere.Where(node => node.Value.Silo is not null))
+            silos[name] = node.Silo!;
+        var unreachable = elsewhere.Values.GroupBy(node => node.Region, StringComparer.Ordinal).Where(region => region.All(node => node.Silo is null)).Select(region => region.Key);
+        return _view = new View(snapshot, others, silos.ToFrozenDictionary(StringComparer.Ordinal), elsewhere, unreachable.ToFrozenSet(StringComparer.Ordinal));
     }
 
-    private sealed record View(ClusterMembershipSnapshot Snapshot, FrozenDictionary<string, SiloAddress> Silos);
+    private sealed record View(
+        ClusterMembershipSnapshot Snapshot, object? Others, FrozenDictionary<string, SiloAddress> Silos, FrozenDictionary<string, FarNode> Far, FrozenSet<string> Unreachable);
 }

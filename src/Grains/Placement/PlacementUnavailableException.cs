@@ -2,4 +2,11 @@ namespace GrainDb.Grains.Placement;
 
 /// <summary>No live node may host the grain: certainly nothing was sent to it.</summary>
 [GenerateSerializer, Alias("graindb.placement-unavailable")]
-public sealed class PlacementUnavailableException(string message) : Exception(message);
+public sealed class PlacementUnavailableException(string message) : Exception(message)
+{
+    /// <summary>Whether the grain lives in a region of which no node answers.</summary>
+    [Id(0)]
+    public bool IsRegionUnreachable { get; private init; }
+
+    internal static PlacementUnavailableException OfRegion(string region) => new($"no node of region {region} answers") { IsRegionUnreachable = true };
+}

@@ -161,4 +161,10 @@ public enum ErrorCode
 
     /// <summary>No such join token.</summary>
     JoinTokenNotFound,
+
+    /// <summary>The request needs a region of which no node answers.</summary>
+    RegionUnreachable,
+
+    /// <summary>No such region.</summary>
+    RegionNotFound,
 }

@@ -36,7 +36,7 @@ public sealed record Failure([property: Id(0)] ErrorCode Code, [property: Id(1)]
 
     /// <summary>Whether the same request can succeed later.</summary>
     public bool Retryable => Code is ErrorCode.Overloaded or ErrorCode.Unavailable or ErrorCode.RangeMoved or ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress
-        or ErrorCode.RateLimited;
+        or ErrorCode.RateLimited or ErrorCode.RegionUnreachable;
 
     /// <remarks>An operation that has nothing to tell when it succeeds returns its failure, or null.</remarks>
     Failure? IFailable<Failure>.Failure => this;

@@ -93,6 +93,10 @@ public sealed record KeyspaceDescriptor
     [Id(13)]
     public Timestamp RestoredTo { get; init; }
 
+    /// <summary>Where its data is kept; null if it stays in the region in which it was created.</summary>
+    [Id(14)]
+    public KeyspaceRegions? Regions { get; init; }
+
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);
 }

@@ -25,6 +25,10 @@ public sealed record RangeDescriptor(
     [Id(7)]
     public string[]? Coordinators { get; init; }
 
+    /// <summary>Of a strong range: replicas in other regions that follow the log and never vote. They are not among <see cref="Replicas"/>. Null for none.</summary>
+    [Id(8)]
+    public ReplicaDescriptor[]? Readers { get; init; }
+
     /// <summary>The replicas' nodes in preference order.</summary>
     public IEnumerable<string> Nodes => Replicas.Select(replica => replica.Node);
 
