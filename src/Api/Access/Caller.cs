@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Api.Requests;
@@ -12,8 +13,10 @@ namespace GrainDb.Api.Access;
 /// <summary>
 /// The API key of a request, and the checks of its scopes. A handler checks before it looks anything up, so that a refusal does not tell what exists.
 /// </summary>
-internal sealed class Caller(ApiKey key, TimeProvider time, CancellationToken ended)
+internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, CancellationToken ended)
 {
+    private readonly ulong _id = ulong.Parse(key.Id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
     public ApiKey Key => key;
 
     /// <summary>Cancelled when the key is revoked or expires.</summary>
@@ -28,6 +31,11 @@ internal sealed class Caller(ApiKey key, TimeProvider time, CancellationToken en
 
     /// <summary>Null if this node requires no keys.</summary>
     public static Caller? Of(HttpContext context) => context.Features.Get<Caller>();
+
+    /// <summary>Names the caller as the writer of a version, unless some node could not read that.</summary>
+    public KeyWrite Sign(KeyWrite write) => keys.RecordsWriters ? write with { Writer = _id } : write;
+
+    public TransactRequest Sign(TransactRequest request) => request with { Writes = [.. request.Writes.Select(each => each with { Write = Sign(each.Write) })] };
 
     /// <summary>Whether the caller may learn that a keyspace exists.</summary>
     public bool Sees(string keyspace) => key.Scopes is null || HasScopeIn(key.Scopes, keyspace);

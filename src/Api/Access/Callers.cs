@@ -54,7 +54,7 @@ internal sealed class Callers : IDisposable
         if (_byId.TryGetValue(id, out var known))
             return known.Caller;
         var ended = new CancellationTokenSource();
-        return _byId.GetOrAdd(id, (new Caller(key, _time, ended.Token), ended)).Caller;
+        return _byId.GetOrAdd(id, (new Caller(key, _keys, _time, ended.Token), ended)).Caller;
     }
 
     public void Dispose() => _timer.Dispose();

@@ -50,7 +50,7 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
                 _ => keyspace.Family == KeyspaceFamily.Eventual ? BindEventual(operation.Delete!, keyspace) : BindStrong(operation.Delete!),
             };
             caller?.Require(step.Keyspace, step.Key, step.IsWrite);
-            return step;
+            return caller is not null && step.Write is { } write ? step with { Write = caller.Sign(write) } : step;
         }
         catch (GrainDbException refused)
         {

@@ -1,5 +1,8 @@
+using System.Globalization;
 using System.Text.Json;
+using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Microsoft.AspNetCore.Http;
@@ -7,7 +10,9 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Keys;
 
 /// <summary>Lists the retained versions of a key, newest first, in pages. For a key without versions the list is empty.</summary>
-internal sealed class HistoryApi(IKeyValueStore store)
+/// <param name="store">The versions.</param>
+/// <param name="keys">The names of writers; null in a host that has no API keys.</param>
+internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null)
 {
     public const string LimitParameter = "limit";
 
@@ -30,7 +35,7 @@ internal sealed class HistoryApi(IKeyValueStore store)
         writer.Json.WriteStartArray("versions"u8);
         foreach (var version in result.Versions)
         {
-            WriteVersion(writer.Json, version);
+            WriteVersion(writer.Json, version, Caller.Of(context));
             await writer.PaceAsync();
         }
 
@@ -43,7 +48,7 @@ internal sealed class HistoryApi(IKeyValueStore store)
         return null;
     }
 
-    private static void WriteVersion(Utf8JsonWriter writer, HistoryItem item)
+    private void WriteVersion(Utf8JsonWriter writer, HistoryItem item, Caller? caller)
     {
         writer.WriteStartObject();
         writer.WriteString("version"u8, item.Version.ToString());
@@ -56,6 +61,18 @@ internal sealed class HistoryApi(IKeyValueStore store)
         }
 
         JsonValues.WriteExpiry(writer, item.ExpiresAt);
+        if (item.Writer != 0)
+            WriteWriter(writer, item.Writer.ToString("x16", CultureInfo.InvariantCulture), caller);
+        writer.WriteEndObject();
+    }
+
+    /// <summary>A caller with scopes does not learn the names of other API keys.</summary>
+    private void WriteWriter(Utf8JsonWriter writer, string id, Caller? caller)
+    {
+        writer.WriteStartObject("writer"u8);
+        writer.WriteString("id"u8, id);
+        if ((caller?.Key.Scopes is null || caller.Key.Id == id) && keys?.Find(id) is { } key)
+            writer.WriteString("name"u8, key.Name);
         writer.WriteEndObject();
     }
 }

@@ -44,7 +44,18 @@ public sealed record HistoryRow(
     string? Value,
     JsonElement? Json,
     string? Value64,
-    [property: Description("When it expires, RFC 3339; absent for never.")] string? ExpiresAt);
+    [property: Description("When it expires, RFC 3339; absent for never.")] string? ExpiresAt)
+{
+    [Description("The API key that wrote it; absent if the request had none.")]
+    public VersionWriter? Writer { get; init; }
+}
+
+/// <summary>The API key that wrote a version.</summary>
+public sealed record VersionWriter(string Id)
+{
+    [Description("Absent if the key is revoked. A caller with scopes gets only its own name.")]
+    public string? Name { get; init; }
+}
 
 /// <summary>The concurrent values of a key of an eventual keyspace, and the context for the write that replaces them.</summary>
 public sealed record Siblings([property: System.Text.Json.Serialization.JsonPropertyName("siblings")] IReadOnlyList<SiblingRow> Values, string Context);

@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
 using Microsoft.AspNetCore.Http;
@@ -17,13 +18,15 @@ internal static class KeyWrites
         var timeToLive = TimeToLive.Parse(request.Query.Text(TimeToLiveParameter));
         var contentType = MediaType.Check(Headers.Single(context.Request.Headers.ContentType, "Content-Type"));
         var value = await BodyReader.ReadAsync(context, maxValueBytes, ErrorCode.ValueTooLarge);
-        return new KeyWrite(key, WriteKind.Put, value, contentType, condition, timeToLive);
+        return Sign(context, new KeyWrite(key, WriteKind.Put, value, contentType, condition, timeToLive));
     }
 
     public static KeyWrite ReadDelete(HttpContext context, KeyRequest request)
     {
         var key = request.RequireKey();
         var condition = EntityTags.ReadWriteCondition(context.Request.Headers);
-        return new KeyWrite(key, WriteKind.Delete, ReadOnlyMemory<byte>.Empty, "", condition, TimeToLive: null);
+        return Sign(context, new KeyWrite(key, WriteKind.Delete, ReadOnlyMemory<byte>.Empty, "", condition, TimeToLive: null));
     }
+
+    private static KeyWrite Sign(HttpContext context, KeyWrite write) => Caller.Of(context)?.Sign(write) ?? write;
 }

@@ -19,7 +19,11 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
         var asked = _binder.Bind(body, RequestHash.Stamp(key, "POST /v1/transact", "", bytes));
-        Caller.Of(context)?.Require(asked);
+        if (Caller.Of(context) is { } caller)
+        {
+            caller.Require(asked);
+            asked = caller.Sign(asked);
+        }
 
         var result = await transactions.TransactAsync(asked, request.Timeout, context.RequestAborted);
         if (result.Failure is not null)

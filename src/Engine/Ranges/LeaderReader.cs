@@ -174,7 +174,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var items = versions.ConvertAll(version =>
         {
             var (contentType, value) = version.IsTombstone ? ("", default) : StoredValue.Read(version.Value);
-            return new HistoryItem(version.Timestamp, version.IsTombstone, version.ExpiresAt, contentType, value);
+            return new HistoryItem(version.Timestamp, version.IsTombstone, version.ExpiresAt, contentType, value) { Writer = StoredValue.ReadWriter(version.Value.Span) };
         });
         return new HistoryResult { Versions = items, GcThreshold = threshold, ServedBy = _servedBy, HasMore = hasMore };
     }

@@ -231,18 +231,10 @@ internal sealed class ProposalQueue(Leadership leadership)
 
     private void ApplyWrite(KeyWrite write, Timestamp commit)
     {
-        if (write.Kind == WriteKind.Delete)
-        {
-            _replica.Store.Apply(write.Key.Span, commit, tombstone: true, Timestamp.Zero, default);
-            return;
-        }
-
-        var header = StoredValue.HeaderLength(write.ContentType);
-        var length = header + write.Value.Length;
+        var length = StoredValue.LengthOf(write);
         var stored = ArrayPool<byte>.Shared.Rent(length);
-        StoredValue.WriteHeader(write.ContentType, stored);
-        write.Value.CopyTo(stored.AsMemory(header));
-        _replica.Store.Apply(write.Key.Span, commit, tombstone: false, RangeWriteCodec.ExpiresAt(write, commit), stored.AsSpan(0, length));
+        StoredValue.Write(write, stored);
+        _replica.Store.Apply(write.Key.Span, commit, write.Kind == WriteKind.Delete, RangeWriteCodec.ExpiresAt(write, commit), stored.AsSpan(0, length));
         ArrayPool<byte>.Shared.Return(stored);
     }
 }

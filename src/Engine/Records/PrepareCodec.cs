@@ -14,11 +14,11 @@ namespace GrainDb.Engine.Records;
 /// u8  flags            1 idempotency stamp, 2 the first key had a live version
 /// u16 participants, each: i64 range; the first is the anchor
 /// ... stamp            only with flag 1: <see cref="StampCodec"/>
-/// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit
+/// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit, 8 the tombstone has stored bytes
 ///                      u16 key length, key
 ///                      u64 time to live in milliseconds   only with flag 2
 ///                      u64 expires at                     only with flag 4, which older programs cannot read
-///                      u32 stored length, stored bytes    absent for a tombstone
+///                      u32 stored length, stored bytes    absent for a tombstone without flag 8
 /// u16 read keys, each: u16 length, key
 /// u16 intervals, each: u16 length, start | u8 1 with an end, 0 without | u16 length, end
 /// </code>
@@ -30,6 +30,7 @@ internal static class PrepareCodec
     private const byte Tombstone = 1;
     private const byte Lives = 2;
     private const byte Expires = 4;
+    private const byte StoresBytes = 8;
 
     public static void Encode(PreparedTransaction transaction, ArrayBufferWriter<byte> buffer)
     {
@@ -79,13 +80,14 @@ internal static class PrepareCodec
 
     private static void WriteOne(PreparedWrite write, PayloadWriter output)
     {
-        output.Byte((byte)((write.IsTombstone ? Tombstone : 0) | (write.LifeMilliseconds == 0 ? 0 : Lives) | (write.Expiry.IsZero ? 0 : Expires)));
+        var kind = !write.IsTombstone ? 0 : write.Stored.IsEmpty ? Tombstone : Tombstone | StoresBytes;
+        output.Byte((byte)(kind | (write.LifeMilliseconds == 0 ? 0 : Lives) | (write.Expiry.IsZero ? 0 : Expires)));
         WriteKey(write.Key.Span, output);
         if (write.LifeMilliseconds != 0)
             output.Int64(write.LifeMilliseconds);
         if (!write.Expiry.IsZero)
             output.Timestamp(write.Expiry);
-        if (write.IsTombstone)
+        if (kind == Tombstone)
             return;
         output.Int32(write.Stored.Length);
         output.Bytes(write.Stored.Span);
@@ -93,14 +95,14 @@ internal static class PrepareCodec
 
     private static PreparedWrite ReadOne(PayloadReader input)
     {
-        var flags = input.Flags(Tombstone | Lives | Expires);
+        var flags = input.Flags(Tombstone | Lives | Expires | StoresBytes);
         var key = ReadKey(input);
         var life = (flags & Lives) != 0 ? input.Int64() : 0;
         var expiry = (flags & Expires) != 0 ? input.Timestamp() : Timestamp.Zero;
         var tombstone = (flags & Tombstone) != 0;
         if (life < 0 || (tombstone && life != 0))
             throw new InvalidDataException($"a prepare record has an invalid time to live of {life} ms");
-        return new(key, tombstone, life, tombstone ? default : input.Bytes(input.Int32())) { Expiry = expiry };
+        return new(key, tombstone, life, tombstone && (flags & StoresBytes) == 0 ? default : input.Bytes(input.Int32())) { Expiry = expiry };
     }
 
     private static RoutingInterval ReadInterval(PayloadReader input) =>

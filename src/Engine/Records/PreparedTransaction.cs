@@ -100,10 +100,10 @@ internal sealed class PreparedTransaction
 
     private static PreparedWrite ToPrepared(KeyWrite write)
     {
+        var stored = new byte[StoredValue.LengthOf(write)];
+        StoredValue.Write(write, stored);
         if (write.Kind == WriteKind.Delete)
-            return new(write.Key, IsTombstone: true, 0, default);
-        var stored = new byte[StoredValue.HeaderLength(write.ContentType) + write.Value.Length];
-        write.Value.CopyTo(stored.AsMemory(StoredValue.WriteHeader(write.ContentType, stored)));
+            return new(write.Key, IsTombstone: true, 0, stored);
         return write.ExpiresAt.IsZero
             ? new(write.Key, IsTombstone: false, (long)write.TimeToLive.GetValueOrDefault().TotalMilliseconds, stored)
             : new(write.Key, IsTombstone: false, 0, stored) { Expiry = write.ExpiresAt };

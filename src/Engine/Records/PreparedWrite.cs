@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Records;
 /// <param name="Key">The routing key.</param>
 /// <param name="IsTombstone">Whether the write deletes the key.</param>
 /// <param name="LifeMilliseconds">The time to live; zero for none.</param>
-/// <param name="Stored">The stored value (<see cref="StoredValue"/>) without an origin; empty for a tombstone.</param>
+/// <param name="Stored">The stored value (<see cref="StoredValue"/>) without an origin; for a tombstone its writer, or empty.</param>
 internal readonly record struct PreparedWrite(ReadOnlyMemory<byte> Key, bool IsTombstone, long LifeMilliseconds, ReadOnlyMemory<byte> Stored)
 {
     /// <summary>An expiry that does not depend on the commit timestamp; zero for none.</summary>

@@ -8,22 +8,23 @@ namespace GrainDb.Engine.Records;
 /// Payload of a <see cref="RangeRecordType.Write"/> record. Little-endian. The commit timestamp is the record's timestamp.
 /// <code>
 /// u16 count
-/// count ×  u8  flags     1 tombstone, 2 expires
+/// count ×  u8  flags     1 tombstone, 2 expires, 4 the tombstone has stored bytes
 ///          u16 key length, key
 ///          u64 expires at      only with flag 2
-///          u32 stored length, stored bytes (<see cref="StoredValue"/>); absent for a tombstone
+///          u32 stored length, stored bytes (<see cref="StoredValue"/>); absent for a tombstone without flag 4
 /// </code>
 /// </summary>
 public static class RangeWriteCodec
 {
     private const byte Tombstone = 1;
     private const byte Expires = 2;
+    private const byte StoresBytes = 4;
 
     /// <summary>A decoded write. It shares the payload's memory.</summary>
     /// <param name="Key">The routing key.</param>
     /// <param name="IsTombstone">Whether the write deletes the key.</param>
     /// <param name="ExpiresAt">The expiry; zero for none.</param>
-    /// <param name="Stored">The stored value (<see cref="StoredValue"/>); empty for a tombstone.</param>
+    /// <param name="Stored">The stored value (<see cref="StoredValue"/>); for a tombstone its writer, or empty.</param>
     public readonly record struct Entry(ReadOnlyMemory<byte> Key, bool IsTombstone, Timestamp ExpiresAt, ReadOnlyMemory<byte> Stored);
 
     /// <summary>Appends the payload of a commit.</summary>
@@ -61,7 +62,7 @@ public static class RangeWriteCodec
             var key = reader.Bytes(reader.UInt16());
             var expiresAt = (flags & Expires) != 0 ? new Timestamp(reader.UInt64()) : Timestamp.Zero;
             var tombstone = (flags & Tombstone) != 0;
-            yield return new(key, tombstone, expiresAt, tombstone ? default : reader.Bytes(reader.Int32()));
+            yield return new(key, tombstone, expiresAt, tombstone && (flags & StoresBytes) == 0 ? default : reader.Bytes(reader.Int32()));
         }
 
         reader.End();
@@ -71,10 +72,10 @@ public static class RangeWriteCodec
     {
         var tombstone = write.Kind == WriteKind.Delete;
         var expiresAt = ExpiresAt(write, commit);
-        var header = tombstone ? 0 : StoredValue.HeaderLength(write.ContentType);
-        var length = 1 + 2 + write.Key.Length + (expiresAt.IsZero ? 0 : 8) + (tombstone ? 0 : 4 + header + write.Value.Length);
+        var stored = StoredValue.LengthOf(write);
+        var length = 1 + 2 + write.Key.Length + (expiresAt.IsZero ? 0 : 8) + (stored == 0 ? 0 : 4 + stored);
         var span = output.GetSpan(length);
-        span[0] = (byte)((tombstone ? Tombstone : 0) | (expiresAt.IsZero ? 0 : Expires));
+        span[0] = (byte)((tombstone ? Tombstone : 0) | (expiresAt.IsZero ? 0 : Expires) | (tombstone && stored > 0 ? StoresBytes : 0));
         BinaryPrimitives.WriteUInt16LittleEndian(span[1..], checked((ushort)write.Key.Length));
         write.Key.Span.CopyTo(span[3..]);
         var at = 3 + write.Key.Length;
@@ -84,12 +85,10 @@ public static class RangeWriteCodec
             at += 8;
         }
 
-        if (!tombstone)
+        if (stored > 0)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(span[at..], header + write.Value.Length);
-            at += 4;
-            at += StoredValue.WriteHeader(write.ContentType, span[at..]);
-            write.Value.Span.CopyTo(span[at..]);
+            BinaryPrimitives.WriteInt32LittleEndian(span[at..], stored);
+            StoredValue.Write(write, span[(at + 4)..]);
         }
 
         output.Advance(length);

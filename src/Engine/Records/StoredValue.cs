@@ -6,12 +6,15 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its media type and its value. A tombstone
-/// has only the origin.
+/// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its writer (the API key, if there was one), its media type
+/// and its value. A tombstone has only origin and writer.
 /// <code>
-/// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range; any other code: no origin, the media type begins here
+/// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range; any other code: no origin
 /// 16           only with 253 and 254: the transaction (big-endian)
 /// u64          only with 254: the prepare timestamp, little-endian
+///
+/// u8 code      252: a writer follows; any other code: no writer, the media type begins here
+/// u64          only with 252: the id of the API key, little-endian
 ///
 /// u8 code      0: no media type; 1..n: one of the well-known ones below; 255: written out
 /// u8 length    only with code 255
@@ -30,6 +33,8 @@ public static class StoredValue
     private const byte SpelledOut = byte.MaxValue;
     private const byte Prepared = 254;
     private const byte CommittedAlone = 253;
+    private const byte HasWriter = 252;
+    private const int WriterBytes = 1 + sizeof(ulong);
 
     /// <summary>The codes are stored, so only append new ones.</summary>
     private static readonly string[] WellKnown =
@@ -60,6 +65,36 @@ public static class StoredValue
         destination[1] = (byte)contentType.Length;
         return 2 + Encoding.ASCII.GetBytes(contentType, destination[2..]);
     }
+
+    /// <summary>The number of bytes that a write stores, without an origin.</summary>
+    internal static int LengthOf(KeyWrite write) =>
+        (write.Writer == 0 ? 0 : WriterBytes) + (write.Kind == WriteKind.Delete ? 0 : HeaderLength(write.ContentType) + write.Value.Length);
+
+    /// <summary>Writes the <see cref="LengthOf"/> bytes that a write stores.</summary>
+    internal static void Write(KeyWrite write, Span<byte> destination)
+    {
+        if (write.Writer != 0)
+        {
+            destination[0] = HasWriter;
+            BinaryPrimitives.WriteUInt64LittleEndian(destination[1..], write.Writer);
+            destination = destination[WriterBytes..];
+        }
+
+        if (write.Kind != WriteKind.Delete)
+            write.Value.Span.CopyTo(destination[WriteHeader(write.ContentType, destination)..]);
+    }
+
+    /// <summary>Returns the id of the API key that wrote a version; zero for none.</summary>
+    /// <exception cref="InvalidDataException">The origin or the writer is truncated.</exception>
+    internal static ulong ReadWriter(ReadOnlySpan<byte> stored)
+    {
+        stored = stored[OriginLength(stored)..];
+        return WriterLength(stored) == 0 ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(stored[1..]);
+    }
+
+    private static int WriterLength(ReadOnlySpan<byte> afterOrigin) => afterOrigin is not [HasWriter, ..] ? 0
+        : afterOrigin.Length >= WriterBytes ? WriterBytes
+        : throw new InvalidDataException("the writer of a version is truncated");
 
     /// <summary>Writes an origin of at most <see cref="MaxOriginBytes"/> bytes.</summary>
     /// <returns>The number of written bytes.</returns>
@@ -104,9 +139,10 @@ public static class StoredValue
             return ("", stored);
         if (span[0] < WellKnown.Length)
             return (WellKnown[span[0]], stored[1..]);
-        if (span[0] is Prepared or CommittedAlone)
+        if (span[0] is Prepared or CommittedAlone or HasWriter)
         {
             stored = stored[OriginLength(span)..];
+            stored = stored[WriterLength(stored.Span)..];
             span = stored.Span;
             if (span.IsEmpty)
                 return ("", stored);

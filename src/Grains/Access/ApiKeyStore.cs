@@ -8,6 +8,8 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
 {
     public TimeSpan Age => cache.Age;
 
+    public bool RecordsWriters => cache.Current?.RecordsWriters == true;
+
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
 
     public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;

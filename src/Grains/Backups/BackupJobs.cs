@@ -28,8 +28,10 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
     public static void RequireRoom(MetaSnapshot snapshot, BackupJobKind kind)
     {
-        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes.
-        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsBackups && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))) is { } older)
+        var needed = kind == BackupJobKind.Restore ? NodeRow.KnowsRegions : NodeRow.KnowsBackups;
+
+        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes: imports, and versions that name their writer.
+        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < needed && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))) is { } older)
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {older.Name} runs an earlier version, which can neither back up nor restore; upgrade it, or decommission it");
         if (snapshot.RunningJob is { Job: var running })
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; wait for it, or cancel it");

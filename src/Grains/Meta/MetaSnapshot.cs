@@ -51,6 +51,7 @@ internal sealed class MetaSnapshot
                 region => new HashRing(catalog.RingVersion, region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()));
         Regions = [.. (catalog.Regions ?? []).Union(ranges.Where(range => range.Id == RangeId.Meta).Select(range => RegionOf(range.Replicas[0].Node)).OfType<string>(), StringComparer.Ordinal)];
         WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
+        RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
     }
 
     private sealed class Rows
@@ -180,6 +181,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no row yet.</summary>
     public bool WritesHaveIds { get; }
+
+    /// <summary>Whether a version may name the API key that wrote it.</summary>
+    public bool RecordsWriters { get; }
 
     /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
     public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);

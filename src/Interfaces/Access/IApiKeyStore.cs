@@ -6,6 +6,9 @@ internal interface IApiKeyStore
     /// <summary>How long ago this node's copy was last certain to be complete. It may lack a revocation of this time.</summary>
     TimeSpan Age { get; }
 
+    /// <summary>Whether all nodes can read a version that names the API key that wrote it.</summary>
+    bool RecordsWriters { get; }
+
     /// <summary>Finds a key in this node's copy, which is about a second old while the meta range answers.</summary>
     ApiKey? Find(string id);
 

@@ -178,7 +178,12 @@ public readonly record struct HistoryItem(
     [property: Id(1)] bool Deleted,
     [property: Id(2)] Timestamp ExpiresAt,
     [property: Id(3)] string ContentType,
-    [property: Id(4)] ReadOnlyMemory<byte> Value);
+    [property: Id(4)] ReadOnlyMemory<byte> Value)
+{
+    /// <summary>The id of the API key that wrote it; zero if that was not recorded.</summary>
+    [Id(5)]
+    public ulong Writer { get; init; }
+}
 
 /// <summary>Retained versions of one key, newest first.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.history-result")]

@@ -59,6 +59,13 @@ public sealed record KeyWrite(
     [Id(6)]
     public Timestamp ExpiresAt { get; init; }
 
+    /// <summary>
+    /// The id of the API key that writes, which is stored with the version; zero for none. The HTTP API sets it. Other callers leave it zero, because nodes of
+    /// earlier versions cannot read such a version.
+    /// </summary>
+    [Id(7)]
+    public ulong Writer { get; init; }
+
     /// <summary>The same write with a fixed expiry, which does not depend on the commit timestamp.</summary>
     /// <param name="expiresAt">When it expires; zero for never.</param>
     /// <param name="now">A moment before the commit.</param>

@@ -58,6 +58,20 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_write_names_its_key_only_if_all_nodes_can_read_that(bool recordsWriters)
+    {
+        Keys.RecordsWriters = recordsWriters;
+        var secret = await AddAsync(key => key);
+        _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", secret);
+
+        (await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new StringContent("1"))).EnsureSuccessStatusCode();
+
+        Assert.Equal(recordsWriters ? Convert.ToUInt64(ApiKeySecret.IdOf(secret), 16) : 0, _server.Store.LastWrite!.Writer);
+    }
+
     [Fact]
     public async Task A_feed_ends_when_its_key_expires()
     {
