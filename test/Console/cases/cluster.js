@@ -48,6 +48,15 @@ export function clusterCases() {
         await movesEnd();
     });
 
+    scenario('a plan ends with a sign-out', { role: 'operator' }, async (tab, { key }) => {
+        await tab.visit('ring');
+        await tab.act('Plan a change', { 'Weight of node1': '3' });
+        await tab.button('Sign out').click();
+        await tab.signIn(key);
+        await tab.button(/^Plan /).waitFor();
+        assert.equal(await tab.button('Commit plan').count(), 0);
+    });
+
     scenario('a drain is refused with three nodes, and works with a fourth, which asks for no key', { role: 'operator', refused: /status of 409/ }, async tab => {
         await tab.button('Drain node3').click();
         await tab.submit();
@@ -60,6 +69,9 @@ export function clusterCases() {
         assert.equal((await node('node4')).state, 'draining');
         await open.act('Activate node4');
         assert.equal((await node('node4')).state, 'active');
+        await fetch(`${open.url}/v1/kv/default/unsigned`, { method: 'PUT', body: '1' });
+        await open.visit('keys', { key: 'unsigned' });
+        await open.sees('only if the request had an API key', 'Versions');
         assert.deepEqual(open.complaints, []);
         await open.page.close();
         await movesEnd();

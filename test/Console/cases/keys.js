@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
-import { MAX_VALUE_BYTES } from '../support/cluster.js';
+import { MAX_VALUE_BYTES, until } from '../support/cluster.js';
 import { JSON_TYPE } from '../support/sample.js';
 import { cluster, scenario } from '../support/scenario.js';
 
@@ -35,6 +35,28 @@ export function keyCases() {
         await tab.page.getByLabel('As of').fill(await tab.card('Versions').getByRole('link').nth(1).textContent());
         await tab.button('Open key').click();
         await tab.sees('"price": "9.90"', 'Value');
+    });
+
+    scenario('the versions name their writers', { role: 'reader' }, async tab => {
+        const gone = await cluster.createKey('writer');
+        await cluster.putAs(gone, 'default', 'signed', 1);
+        await cluster.call('DELETE', `/v1/admin/keys/${gone.id}`);
+        const named = await cluster.createKey('writer', { name: ODD_TEXT });
+        await cluster.putAs(named, 'default', 'signed', 2);
+        await tab.visit('keys', { key: 'signed' });
+        assert.deepEqual(await tab.card('Versions').locator('li .note').allTextContents(), [`by ${ODD_TEXT}, API key ${named.id}`, `by the revoked API key ${gone.id}`]);
+    });
+
+    scenario('siblings name their nodes, and are fetched again only after a change', { role: 'reader' }, async tab => {
+        for (const value of ['tea', 'jam']) await cluster.put('carts', 'eve', value);
+        const methods = [];
+        tab.page.on('request', request => request.url().includes('/v1/kv/carts') && methods.push(request.method()));
+        await tab.visit('keys', { keyspace: 'carts', key: 'eve' });
+        await tab.sees(/^node\d$/, 'Value');
+        await until(() => methods.length >= 3);
+        assert.deepEqual(methods.slice(0, 3), ['GET', 'HEAD', 'HEAD']);
+        await cluster.put('carts', 'eve', 'rye');
+        await tab.sees('3 siblings');
     });
 
     scenario('create, edit and delete; an edit does not overwrite what it has not seen', { role: 'writer', refused: /status of (404|412)/ }, async tab => {

@@ -109,8 +109,8 @@ export class Cluster {
         rmSync(this.#data, { recursive: true });
     }
 
-    fetch(method, path, body, contentType) {
-        return fetch(this.url + path, { method, body, headers: { Authorization: `Bearer ${this.admin}`, 'GrainDb-Timeout': '60s', ...body && { 'Content-Type': contentType } } });
+    fetch(method, path, body, contentType, secret = this.admin) {
+        return fetch(this.url + path, { method, body, headers: { Authorization: `Bearer ${secret}`, 'GrainDb-Timeout': '60s', ...body && { 'Content-Type': contentType } } });
     }
 
     async #succeed(...request) {
@@ -126,6 +126,11 @@ export class Cluster {
 
     put(keyspace, key, value, contentType = 'text/plain', query = '') {
         return this.#succeed('PUT', pathOf(keyspace, key) + query, value, contentType);
+    }
+
+    /** Writes JSON with another API key. */
+    putAs({ key: secret }, keyspace, key, value) {
+        return this.#succeed('PUT', pathOf(keyspace, key), JSON.stringify(value), 'application/json', secret);
     }
 
     read(keyspace, key) {

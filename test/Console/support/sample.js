@@ -11,7 +11,9 @@ export async function loadSample(cluster) {
     await cluster.putMany('shop', ['banner', 'customers/ada', 'customers/linus', 'prices/pear', 'prices/plum', 'prices/sale/fig', 'stock/apple']);
     await cluster.putMany('shop', Array.from({ length: 500 }, (_, index) => `invoices/${1000 + index}`));
     await cluster.put('default', 'x', 'hello');
-    for (const price of ['9.50', '9.90', '990.00']) await cluster.put('shop', 'prices/apple', JSON.stringify({ price, currency: 'EUR', tags: ['fruit'] }), JSON_TYPE);
+    for (const [price, name] of [['9.50', 'shop admin'], ['9.90', 'shop admin'], ['990.00', 'nightly import']]) {
+        await cluster.putAs(await cluster.createKey('writer', { name }), 'shop', 'prices/apple', { price, currency: 'EUR', tags: ['fruit'] });
+    }
     for (const item of ['bread', 'eggs']) await cluster.put('carts', 'ada', JSON.stringify(['milk', item]), JSON_TYPE);
 
     await cluster.call('PUT', '/v1/inventory/apple', { available: 100, price: '9.90' });

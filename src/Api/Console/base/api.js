@@ -24,7 +24,7 @@ export const path = (parts, ...values) => String.raw(parts, ...values.map(encode
 const failure = (message, { code, outcome }) => Object.assign(new Error(message), { code, outcome });
 
 /** Returns the response if it is a success or its status is in `accept`. Otherwise throws an error with `code` and `outcome`. */
-export async function request(method, url, { headers = {}, body, accept = [], seconds = method === 'GET' ? READ_SECONDS : WRITE_SECONDS } = {}) {
+export async function request(method, url, { headers = {}, body, accept = [], seconds = ['GET', 'HEAD'].includes(method) ? READ_SECONDS : WRITE_SECONDS } = {}) {
     const sentSecret = secret;
     const message = new Request(url, {
         method,

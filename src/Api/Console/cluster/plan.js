@@ -4,14 +4,18 @@ import { ask } from '../base/dialog.js';
 import { h } from '../base/dom.js';
 import { count, duration, listed, number, size, UNKNOWN } from '../base/format.js';
 import { paint } from '../base/live.js';
-import { may } from '../base/session.js';
+import { caller } from '../base/session.js';
 import { button, card, choice, field, note, table } from '../base/widgets.js';
 
 const MAX_WEIGHT = 1000;
 
 let plan = null;
 
-export const currentPlan = () => may('operator') ? plan : null;
+/** A plan ends with the sign-in that made it. */
+export function currentPlan() {
+    if (plan?.caller !== caller) plan = null;
+    return plan;
+}
 
 function show(next) {
     plan = next;
@@ -19,7 +23,7 @@ function show(next) {
 }
 
 export const planCard = ring => card('Plan',
-    h('div.stack', plan ? preview() : h('p.muted', 'See what another weight, one node more or one less would move, before anything moves.')),
+    h('div.stack', currentPlan() ? preview() : h('p.muted', 'See what another weight, one node more or one less would move, before anything moves.')),
     h('div.row',
         button(plan ? 'Plan again' : 'Plan a change', () => askForChange(ring)),
         plan && button('Discard', () => show(null)),
@@ -53,16 +57,17 @@ function askForChange(ring) {
                 field(`Weight of ${name}`, { name: `weight ${name}`, type: 'number', step: 'any', min: 0, max: MAX_WEIGHT, value: weight, required: true }))),
             choice('Remove a node for good', { name: 'removed', none: 'none' }, nodes.map(node => node.name)),
             field('Add a node with this name', { name: 'added' }),
+            ring.regions.length > 1 && choice('In the region', { name: 'region' }, ring.regions.map(region => region.name)),
         ],
         verb: 'Preview',
-        async run({ added, removed, ...values }) {
+        async run({ added, region = ring.regions[0].name, removed, ...values }) {
             const weightOf = node => Number(values[`weight ${node.name}`]);
             const change = {
-                add: added ? [{ name: added, region: ring.regions[0].name }] : [],
+                add: added ? [{ name: added, region }] : [],
                 remove: removed ? [removed] : [],
                 weights: Object.fromEntries(nodes.filter(node => weightOf(node) !== node.weight).map(node => [node.name, weightOf(node)])),
             };
-            show({ ...await send('POST', '/v1/ring/plan', change), change });
+            show({ caller, ...await send('POST', '/v1/ring/plan', change), change });
         },
     });
 }

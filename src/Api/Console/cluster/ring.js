@@ -21,7 +21,8 @@ export function ringPage({ keyspace = 'default', key }) {
     return [
         heading('Ring'),
         h('div.halves',
-            card('Shares', loaded(ring, ({ regions }) => regions.map(region => shares(region, down, place?.value?.ringNodes ?? [])))),
+            card('Shares', loaded(ring, ({ regions }) =>
+                regions.map(region => [regions.length > 1 && h('h3', 'Region ', text(region.name)), shares(region, down, place?.value?.ringNodes ?? [])]))),
             h('div.stack', locateCard(keyspace, key, place), may('operator') && ring.value && planCard(ring.value), nodesCard())),
         operationsCard(MAX_ENDED_OPERATIONS),
     ];

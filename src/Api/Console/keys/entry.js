@@ -6,7 +6,7 @@ import { may, seesCluster } from '../base/session.js';
 import { badge, button, empty, facts, fullText, loaded, note, text, to } from '../base/widgets.js';
 import { download, edit, erase, keep } from './actions.js';
 import { historyCard } from './history.js';
-import { MAX_SHOWN_BYTES, watchDataType, watchEntry, watchLocation } from './store.js';
+import { coordinatorOf, MAX_SHOWN_BYTES, watchDataType, watchEntry, watchLocation } from './store.js';
 import { valueView } from './value.js';
 
 export function entryCards({ family, conflict }, parameters) {
@@ -21,7 +21,8 @@ export function entryCards({ family, conflict }, parameters) {
             // After the read, because that wakes an idle range and so gives it a leader.
             seesCluster() && hasAnswered && whereabouts(keyspace, key),
             (at ?? asOf) && h('p.row', badge('warn', 'the past'), h('span', 'As of ', text(at ?? asOf)), to('keys', { ...parameters, asOf: null, at: null }, 'Show the present')),
-            loaded(source, entry => isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf))),
+            loaded(source, entry => isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf)),
+            !isStrong && source.value?.values?.length > 0 && note('An eventual keyspace keeps no old versions, and does not record who wrote a value.')),
         isStrong && hasAnswered && historyCard(parameters, source.value?.values[0]),
     ];
 }
@@ -56,12 +57,15 @@ function content({ values, condition }, keyspace, key, asOf) {
     return [
         h('p.row', badge('warn', `${values.length} siblings`), 'These writes did not see each other. All stay until a write replaces them.'),
         h('div.siblings', values.map(value => h('article.stack',
-            valueView(value), details(value), writes && h('div.row', button('Keep this one', () => keep(keyspace, key, condition, value)), editButton('Edit and keep', value))))),
+            valueView(value),
+            details(value, seesCluster() && coordinatorOf(keyspace, key, value)),
+            writes && h('div.row', button('Keep this one', () => keep(keyspace, key, condition, value)), editButton('Edit and keep', value))))),
     ];
 }
 
-const details = value => facts({
+const details = (value, coordinator) => facts({
     Written: timeOfVersion(value.version),
+    'Taken by': coordinator,
     Version: h('code', value.version),
     'Media type': text(value.contentType),
     Size: size(value.length),

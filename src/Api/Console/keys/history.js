@@ -3,6 +3,7 @@ import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { exactTime, size } from '../base/format.js';
 import { watch } from '../base/live.js';
+import { caller, seesCluster } from '../base/session.js';
 import { badge, card, empty, loaded, note, text, to } from '../base/widgets.js';
 import { MAX_SHOWN_BYTES, urlOf } from './store.js';
 
@@ -17,10 +18,19 @@ export function historyCard(parameters, shown) {
     const source = watch(url, () => get(url, ['json']), { polls: false, revision: shown?.version });
     return card('Versions', loaded(source, history => [
         history.versions.length === 0 ? empty('No versions are kept.') : h('ol.timeline', history.versions.map(row =>
-            h('li.plain', { 'aria-current': row.version === shown?.version && 'true' }, to('keys', { ...parameters, at: row.version }, h('time', exactTime(row.time))), preview(row)))),
+            h('li.plain', { 'aria-current': row.version === shown?.version && 'true' },
+                to('keys', { ...parameters, at: row.version }, h('time', exactTime(row.time))), h('div', preview(row), history.versions.some(each => each.writer) && writerOf(row))))),
         h('p.row', older && to('keys', { ...parameters, older: null }, 'Newest'), history.cursor && to('keys', { ...parameters, older: history.cursor }, 'Older')),
-        note('GrainDb records when a version was written, but not by whom.'),
+        history.versions.some(row => !row.writer) && note(caller.name === null
+            ? 'GrainDb knows who wrote a version only if the request had an API key. This node requires none.'
+            : 'A version has no writer if it came without an API key, for example from a saga.'),
     ]));
+}
+
+function writerOf({ writer }) {
+    if (!writer) return note('writer not recorded');
+    const id = h('code', writer.id);
+    return note(writer.name ? ['by ', h('strong', text(writer.name)), ', API key ', id] : [seesCluster() ? 'by the revoked API key ' : 'by API key ', id]);
 }
 
 function preview(row) {

@@ -14,6 +14,13 @@ export const urlOf = (root, keyspace, key, query) => withQuery(path`/v1/${root}/
 export const watchKeyspaces = () => watch('keyspaces', async () => (await get('/v1/keyspaces')).keyspaces.filter(keyspace => !keyspace.system));
 export const watchLocation = (keyspace, key) => watch(withQuery('/v1/ring/locate', { keyspace, key64: toBase64(bytesOf(key)) }));
 
+/** The node whose replica took the write of a sibling; undefined if that replica is gone, or not known yet. */
+export function coordinatorOf(keyspace, key, { dot }) {
+    const place = watchLocation(keyspace, key).value;
+    const replicas = place && watch(`/v1/ranges/${place.range}`, undefined, { polls: false }).value?.replicas;
+    return replicas?.find(replica => dot.startsWith(replica.id?.replaceAll('-', '')))?.node;
+}
+
 /**
  * Watches `{ values, condition }`. A missing key has no value, and a key with siblings several. `condition` holds the headers with which a write replaces
  * exactly these values.
@@ -21,6 +28,7 @@ export const watchLocation = (keyspace, key) => watch(withQuery('/v1/ring/locate
 export function watchEntry(keyspace, key, { asOf, isStrong }) {
     const url = urlOf('kv', keyspace, key, { asOf });
     return watch(url, async previous => {
+        if (previous?.values.length > 1 && await hasSameSiblings(url, previous)) return previous;
         const known = previous?.condition['If-Match'];
         const response = await request('GET', url, { accept: [300, 304, 404], headers: known ? { 'If-None-Match': known } : {} });
         if (response.status === 304) return previous;
@@ -29,6 +37,13 @@ export function watchEntry(keyspace, key, { asOf, isStrong }) {
         if (!isStrong) return { values, condition: context ? { 'GrainDb-Context': context } : {} };
         return { values, condition: values.length > 0 ? { 'If-Match': `"${values[0].version}"` } : { 'If-None-Match': '*' } };
     }, { polls: !asOf });
+}
+
+/** Siblings have no ETag, and may be megabytes. Their context changes with every write, but not when one of them expires. */
+async function hasSameSiblings(url, { values, condition }) {
+    if (values.some(value => Date.parse(value.expiresAt) <= serverNow())) return false;
+    const response = await request('HEAD', url, { accept: [300, 404] }).catch(() => null); // only a GET explains its failure
+    return response?.status === 300 && response.headers.get('GrainDb-Context') === condition['GrainDb-Context'];
 }
 
 async function readValues(response) {
