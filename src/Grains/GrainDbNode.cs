@@ -64,7 +64,9 @@ public static class GrainDbNode
         services.AddSingleton<FarNodes>();
         services.AddSingleton<LiveNodes>();
         services.AddSingleton<LocalRanges>();
+        services.AddSingleton<CatalogFile>();
         services.AddSingleton<MetaCache>();
+        services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<MetaRequests>();
         services.AddSingleton<MetaFormation>();
         services.AddSingleton<LeaderSearch>();

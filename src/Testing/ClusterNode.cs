@@ -10,16 +10,19 @@ public sealed class ClusterNode
 {
     private volatile InProcessSiloHandle? _silo;
 
-    internal ClusterNode(string name, int port)
+    internal ClusterNode(string name, string region, int port)
     {
-        Name = name;
+        (Name, Region) = (name, region);
         EndPoint = new IPEndPoint(IPAddress.Loopback, port);
         Address = new Uri($"http://{EndPoint}");
         Http = new HttpClient { BaseAddress = Address };
     }
 
-    /// <summary>The name that the database has for it: <c>node1</c>, <c>node2</c> and so on.</summary>
+    /// <summary>The name that the database has for it: <c>node1</c>, <c>node2</c> and so on; with regions <c>eu1</c>, <c>us1</c> and so on.</summary>
     public string Name { get; }
+
+    /// <summary>Its region; <c>local</c> in a cluster without regions.</summary>
+    public string Region { get; }
 
     /// <summary>Where it serves the HTTP API. Stays the same when the node is killed and started again.</summary>
     public Uri Address { get; }

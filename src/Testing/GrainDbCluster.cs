@@ -3,6 +3,9 @@ using System.Runtime.CompilerServices;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Links;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -27,30 +30,41 @@ public sealed class GrainDbCluster : IAsyncDisposable
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ClusterPlan _plan;
-    private readonly InProcessTestCluster _silos;
+
+    /// <summary>The Orleans cluster of each region.</summary>
+    private readonly Dictionary<string, InProcessTestCluster> _silos = new(StringComparer.Ordinal);
+
+    private readonly LoopbackRegions? _regions;
     private readonly ClusterNode[] _nodes;
 
     /// <summary>Killed silos, and what they still do in this process, without effect.</summary>
-    private readonly ConcurrentQueue<(SiloAddress Silo, Task Ending)> _killed = new();
+    private readonly ConcurrentQueue<(string Region, SiloAddress Silo, Task Ending)> _killed = new();
 
     private readonly SemaphoreSlim _membershipTurn = new(1);
 
-    /// <summary>The table that all silos share.</summary>
-    private IMembershipTable _membership = null!;
+    /// <summary>The table of each region.</summary>
+    private readonly ConcurrentDictionary<string, IMembershipTable> _tables = new(StringComparer.Ordinal);
 
     private GrainDbCluster(ClusterPlan plan)
     {
         _plan = plan;
-        var builder = new InProcessTestClusterBuilder((short)plan.Nodes.Count);
-        builder.Options.ConfigureFileLogging = false;
+        _regions = plan.Regions.Count == 0 ? null : new LoopbackRegions(plan.Regions, TimeSpan.Zero);
+        var nodes = new List<ClusterNode>();
+        foreach (var region in plan.Nodes.GroupBy(node => plan.Regions.GetValueOrDefault(node.Name, "local"), StringComparer.Ordinal))
+        {
+            var builder = new InProcessTestClusterBuilder((short)region.Count());
+            builder.Options.ConfigureFileLogging = false;
 #pragma warning disable ORLEANSEXP003 // The directory that the product uses: see docs/adr/0008-file-membership.md.
-        builder.Options.UseDistributedGrainDirectory = true;
+            builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
-        var (port, _) = builder.PortAllocator.AllocateConsecutivePortPairs(plan.Nodes.Count);
-        _nodes = [.. plan.Nodes.Select((node, index) => new ClusterNode(node.Name, port + index))];
-        builder.ConfigureSiloHost((_, host) => host.ConfigureContainer(new DefaultServiceProviderFactory(), ShareMembership));
-        builder.ConfigureSilo((options, silo) => Configure(silo, Array.FindIndex(_nodes, node => node.Name == options.SiloName)));
-        _silos = builder.Build();
+            var (port, _) = builder.PortAllocator.AllocateConsecutivePortPairs(region.Count());
+            nodes.AddRange(region.Select((node, index) => new ClusterNode(node.Name, region.Key, port + index)));
+            builder.ConfigureSiloHost((_, host) => host.ConfigureContainer(new DefaultServiceProviderFactory(), services => ShareMembership(services, region.Key)));
+            builder.ConfigureSilo((options, silo) => Configure(silo, nodes.FindIndex(node => node.Name == options.SiloName)));
+            _silos[region.Key] = builder.Build();
+        }
+
+        _nodes = [.. nodes];
     }
 
     /// <summary>The nodes: <c>node1</c>, <c>node2</c> and so on.</summary>
@@ -70,6 +84,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         {
             await Task.WhenAll(cluster._nodes.Select(cluster.StartNodeAsync));
             await Task.WhenAll(cluster._nodes.Select(cluster.WaitUntilReadyAsync));
+            await cluster.WaitForRegionsAsync();
             return cluster;
         }
         catch
@@ -96,6 +111,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         Kill(node);
         await EndHttpAsync(node);
         await BuryAsync();
+        await WaitForLinksAsync();
     }
 
     /// <summary>Starts a node again that was killed, or that the others declared dead, with the data that it left. Waits until it serves.</summary>
@@ -109,6 +125,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         await StopAsync(node);
         await StartNodeAsync(node);
         await WaitUntilReadyAsync(node);
+        await WaitForLinksAsync();
     }
 
     /// <summary>
@@ -130,6 +147,17 @@ public sealed class GrainDbCluster : IAsyncDisposable
         Require(to);
         Network.CutOneWay(from.Name, to.Name);
         return Task.CompletedTask;
+    }
+
+    /// <summary>Cuts all nodes of a region off from those of the other regions, and waits until both sides have noticed. All go on answering HTTP.</summary>
+    /// <exception cref="ArgumentException">The cluster has no such region.</exception>
+    public Task CutRegionAsync(string region)
+    {
+        if (!_silos.ContainsKey(region))
+            throw new ArgumentException($"the cluster has no region '{region}'", nameof(region));
+        foreach (var node in _nodes.Where(node => node.Region == region))
+            Network.Isolate(node.Name, _nodes.Where(other => other.Region != region).Select(other => other.Name), CutKind.BlackHole);
+        return WaitForLinksAsync();
     }
 
     /// <summary>Ends all cuts, and waits until all nodes that run reach each other.</summary>
@@ -180,7 +208,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
 
         await BuryAsync(); // or those that stop would try to hand something over to the dead
         await Task.WhenAll(_nodes.Select(StopAsync).Concat(_killed.Select(killed => killed.Ending)));
-        await _silos.DisposeAsync();
+        foreach (var region in _silos.Values)
+            await region.DisposeAsync();
         _membershipTurn.Dispose();
         foreach (var node in _nodes)
             node.Http.Dispose();
@@ -196,8 +225,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
             await BuryAsync(); // a silo joins only when it reaches all that are said to run
         try
         {
-            var (port, _) = _silos.PortAllocator.AllocateConsecutivePortPairs(1);
-            node.Silo = await _silos.CreateSiloAsync(new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = port }, limit.Token);
+            var (port, _) = _silos[node.Region].PortAllocator.AllocateConsecutivePortPairs(1);
+            node.Silo = await _silos[node.Region].CreateSiloAsync(new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = port }, limit.Token);
             if (_plan.ServesHttp)
                 node.Server = await NodeHttp.StartAsync(node, limit.Token);
         }
@@ -225,7 +254,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     {
         await EndHttpAsync(node);
         if (node is { HasStarted: true, IsKilled: false })
-            await _silos.StopSiloAsync(node.Silo);
+            await _silos[node.Region].StopSiloAsync(node.Silo);
     }
 
     /// <summary>Kills a node without telling the others: they have to notice.</summary>
@@ -235,7 +264,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         node.Server?.Kill();
         FilesOf(node).Crash();
         Network.Kill(node.Silo.ServiceProvider.GetRequiredService<NetworkMember>());
-        _killed.Enqueue((node.Silo.SiloAddress, _silos.KillSiloAsync(node.Silo)));
+        _killed.Enqueue((node.Region, node.Silo.SiloAddress, _silos[node.Region].KillSiloAsync(node.Silo)));
     }
 
     internal static CrashableFileSystem FilesOf(ClusterNode node) => (CrashableFileSystem)node.Silo.ServiceProvider.GetRequiredService<IWalFileSystem>();
@@ -268,10 +297,27 @@ public sealed class GrainDbCluster : IAsyncDisposable
             await node.Silo.ServiceProvider.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>(other.Name).GetMetaKnowledgeAsync();
             return true;
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
             return false; // its request left on a connection that the healing broke
         }
+    }
+
+    /// <summary>Waits until every node knows all others, so that a keyspace can name any region.</summary>
+    private async Task WaitForRegionsAsync()
+    {
+        await WaitForLinksAsync();
+        foreach (var node in _nodes.Where(_ => _regions is not null))
+            await UntilAsync(() => node.Services.GetRequiredService<MetaCache>().TryRefreshAsync(_plan.Patience, CancellationToken.None), $"{node} reads the catalog");
+    }
+
+    /// <summary>Waits until each node sees those nodes of other regions that run and are not cut off from it.</summary>
+    private async Task WaitForLinksAsync()
+    {
+        foreach (var (node, other) in _nodes.SelectMany(node => _nodes.Where(other => other.Region != node.Region), (node, other) => (node, other)))
+            await UntilAsync(() => Task.FromResult(!node.IsRunning || Sees(node, other) == (other.IsRunning && !Network.IsCut(node.Name, other.Name))), $"{node} knows whether {other} answers");
+
+        static bool Sees(ClusterNode node, ClusterNode other) => node.Silo.ServiceProvider.GetRequiredService<LiveNodes>().Find(other.Name) is not null;
     }
 
     private async Task WaitForClocksAsync()
@@ -294,16 +340,16 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// <summary>Declares dead whom we killed. Where nodes share a host, the operating system tells who is dead. Here this does.</summary>
     private async Task BuryAsync()
     {
-        foreach (var (silo, _) in _killed)
+        foreach (var (region, silo, _) in _killed)
         {
             var isBuried = false;
             while (!isBuried) // a write fails when somebody else has just changed the table
             {
-                var known = await _membership.ReadAllAsync(CancellationToken.None);
+                var known = await _tables[region].ReadAllAsync(CancellationToken.None);
                 if (known.TryGet(silo) is not var (row, version) || row.Status == SiloStatus.Dead)
                     break;
                 row.Status = SiloStatus.Dead;
-                isBuried = await _membership.UpdateRowAsync(row, version, known.Version.Next(), CancellationToken.None);
+                isBuried = await _tables[region].UpdateRowAsync(row, version, known.Version.Next(), CancellationToken.None);
             }
         }
 
@@ -325,7 +371,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
     {
         var (node, (name, weight)) = (_nodes[index], _plan.Nodes[index]);
         node.Events = new EventLog();
-        Network.Attach(silo, name);
+        Network.Attach(silo, name, node.Region, _regions?.Of(name));
+        var first = _nodes.Count(other => other.Region == _nodes[0].Region);
         silo.Configure<GrainDirectoryOptions>(options => options.RangeLeaseDuration = TimeSpan.Zero); // as the product
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new MembershipTurn(_membershipTurn));
         silo.Services.AddSingleton<ILoggerProvider>(node.Events);
@@ -335,9 +382,10 @@ public sealed class GrainDbCluster : IAsyncDisposable
             new NodeOptions
             {
                 Name = name,
+                Region = node.Region,
                 Weight = weight,
                 DataDirectory = Path.Combine(_plan.DataDirectory, name),
-                BootstrapNodes = [.. _plan.Nodes.Take(Math.Min(_nodes.Length - 1 + (_nodes.Length % 2), NodeOptions.MaxBootstrapNodes)).Select(other => other.Name)],
+                BootstrapNodes = [.. _plan.Nodes.Take(Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes)).Select(other => other.Name)],
                 HttpEndpoint = _plan.ServesHttp ? node.Address.GetLeftPart(UriPartial.Authority) : null,
             },
             _plan.Storage);
@@ -345,10 +393,10 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>Puts a switch before the table that the silos share.</summary>
-    private void ShareMembership(IServiceCollection services)
+    private void ShareMembership(IServiceCollection services, string region)
     {
         var shared = (IMembershipTable)services.Last(service => service.ServiceType == typeof(IMembershipTable)).ImplementationInstance!;
-        _membership = shared;
+        _tables[region] = shared;
         services.AddSingleton<IMembershipTable>(provider => new SharedMembershipTable(shared, Network, provider.GetRequiredService<NetworkMember>()));
     }
 }

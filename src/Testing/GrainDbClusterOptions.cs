@@ -7,6 +7,12 @@ public sealed class GrainDbClusterOptions
     public int Nodes { get; init; } = 3;
 
     /// <summary>
+    /// The names of regions, of lower-case letters. Each is an Orleans cluster of its own, with <see cref="Nodes"/> nodes; together they have at most 9. The
+    /// keyspace <c>default</c> is at home in the first. None by default.
+    /// </summary>
+    public IReadOnlyList<string> Regions { get; init; } = [];
+
+    /// <summary>
     /// Where the nodes keep their data, each in a directory of its name. The data stays, and a later cluster with as many nodes continues with it. Null, the
     /// default, means a temporary directory, which is deleted with the cluster.
     /// </summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using GrainDb.Grains.Links;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -21,6 +22,8 @@ internal sealed class NetworkMember(string name)
 {
     public string Name => name;
 
+    public string Region { get; init; } = "";
+
     /// <summary>Set by <see cref="Network.Kill"/>, and never taken back.</summary>
     public volatile bool IsDead;
 }
@@ -41,11 +44,19 @@ internal sealed class Network
     private readonly ConcurrentDictionary<EndPoint, NetworkMember> _members = new();
     private readonly ConcurrentDictionary<GatedConnection, bool> _connections = new();
     private readonly ConcurrentDictionary<(string From, string To), TaskCompletionSource> _losses = new();
+    private readonly ConcurrentDictionary<string, NetworkMember> _newest = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Stream, (NetworkMember From, NetworkMember To)> _links = new();
 
     /// <summary>Puts a silo's outgoing connections on this network. The silo's <see cref="NetworkMember"/> is among its services.</summary>
-    public void Attach(ISiloBuilder silo, string name)
+    /// <param name="silo">The silo.</param>
+    /// <param name="name">Its node.</param>
+    /// <param name="region">The Orleans cluster that it belongs to.</param>
+    /// <param name="regions">Its way to other regions; null if there are none.</param>
+    public void Attach(ISiloBuilder silo, string name, string region, IRegionNetwork? regions)
     {
-        var member = new NetworkMember(name);
+        var member = _newest[name] = new NetworkMember(name) { Region = region };
+        if (regions is not null)
+            silo.Services.AddRegionLinks(new CuttableRegions(regions, this, member));
         silo.Configure<SiloConnectionOptions>(options =>
             options.ConfigureSiloOutboundConnection(connection => connection.Use(next => context => Wrap(member, context, next))));
         silo.Services.AddSingleton(member);
@@ -57,6 +68,7 @@ internal sealed class Network
     {
         member.IsDead = true;
         Break(connection => connection.IsOf(member));
+        BreakCutLinks();
     }
 
     /// <summary>Bytes from one silo to another vanish; the other way is open.</summary>
@@ -64,6 +76,7 @@ internal sealed class Network
     {
         _losses[(from, to)] = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _cuts[(from, to)] = CutKind.BlackHole;
+        BreakCutLinks();
     }
 
     /// <summary>Cuts both ways between two silos.</summary>
@@ -95,7 +108,7 @@ internal sealed class Network
     {
         if (!_members.TryGetValue(silo.Endpoint, out var suspect) || suspect == voter || suspect.IsDead)
             return false;
-        var others = _members.Values.Where(other => !other.IsDead && other.Name != suspect.Name).DistinctBy(other => other.Name).ToList();
+        var others = _members.Values.Where(other => !other.IsDead && other.Name != suspect.Name && other.Region == suspect.Region).DistinctBy(other => other.Name).ToList();
         return others.Count(other => IsCut(suspect, other) || IsCut(other, suspect)) * 2 <= others.Count;
     }
 
@@ -111,6 +124,20 @@ internal sealed class Network
     }
 
     internal bool IsCut(NetworkMember from, NetworkMember to) => from.IsDead || to.IsDead || _cuts.ContainsKey((from.Name, to.Name));
+
+    /// <summary>Whether either way between two nodes is cut.</summary>
+    internal bool IsCut(string one, string other) => _cuts.ContainsKey((one, other)) || _cuts.ContainsKey((other, one));
+
+    /// <summary>Returns the silo of a node in another region.</summary>
+    /// <exception cref="IOException">It cannot be reached.</exception>
+    internal NetworkMember RequireOpen(NetworkMember from, string node) =>
+        _newest.TryGetValue(node, out var to) && !IsCut(from, to) && !IsCut(to, from) ? to : throw new IOException($"{from.Name} does not reach {node}");
+
+    internal void AddLink(NetworkMember from, NetworkMember to, Stream link)
+    {
+        _links[link] = (from, to);
+        BreakCutLinks(); // a cut may have come meanwhile
+    }
 
     internal void NoteLoss(string from, string to)
     {
@@ -136,6 +163,15 @@ internal sealed class Network
         {
             _connections.TryRemove(connection, out _);
             context.Transport = transport;
+        }
+    }
+
+    private void BreakCutLinks()
+    {
+        foreach (var (link, (from, to)) in _links)
+        {
+            if ((IsCut(from, to) || IsCut(to, from)) && _links.TryRemove(link, out _))
+                link.Dispose();
         }
     }
 

@@ -150,7 +150,15 @@ internal sealed class ClockWatch(
     private bool HasMetaMajority()
     {
         string[] holders = [.. storage.MetaRange.Nodes];
-        return holders.Count(name => name == node.Name || _answered.Contains(name)) * 2 > holders.Length;
+        return holders.Count(name => name == node.Name || _answered.Contains(name)) * 2 > holders.Length
+            || (storage.Identity.DatabaseId is not null && !live.IsConnecting && live.UnreachableRegions.Count > 0 && HasRegionMajority());
+    }
+
+    /// <summary>A region that is cut off has only its own clocks.</summary>
+    private bool HasRegionMajority()
+    {
+        var near = live.Names().Where(name => !live.IsFar(name)).ToList();
+        return near.Count(name => name == node.Name || _answered.Contains(name)) * 2 > near.Count;
     }
 
     /// <summary>Whether this node's wall clock was set since the last comparison.</summary>

@@ -9,6 +9,9 @@ internal interface IRegionNetwork
     /// <summary>A node that answers nothing for this long counts as down until it answers again.</summary>
     TimeSpan Silence => TimeSpan.FromMilliseconds(700);
 
+    /// <summary>How long each message is held back, so that one machine can show what distance costs.</summary>
+    TimeSpan Delay => TimeSpan.Zero;
+
     /// <summary>Opens a connection. The other node's host passes its end to the function that <see cref="Listen"/> gave it.</summary>
     Task<Stream> ConnectAsync(string node, CancellationToken cancellationToken);
 

@@ -79,7 +79,14 @@ internal sealed class ReplicaCare(
 
     private void Maintain(RangeId range, ReplicaSlot slot, CancellationToken stopping)
     {
-        if (slot is { Leader: { IsStopped: false } leader })
+        if (IsCutOff(slot))
+        {
+            // No quorum will answer, so the callers of a leader get their answers now.
+            slot.Leader?.SkipDrain();
+            if (slot.Leader is { IsStopped: false } cutOff)
+                _ = cutOff.DisposeAsync().AsTask();
+        }
+        else if (slot is { Leader: { IsStopped: false } leader })
         {
             _silent.TryRemove(range, out _);
             if (leader.HasLease)
@@ -94,6 +101,10 @@ internal sealed class ReplicaCare(
             handover.AskAsync(range, node.Name, CancellationToken.None).Ignore();
         }
     }
+
+    /// <summary>Whether the voters in the replica's log have no majority in the regions that this node reaches.</summary>
+    private bool IsCutOff(ReplicaSlot slot) => live.UnreachableRegions.Count > 0
+        && slot.Acceptor?.Configuration.Voters is [_, ..] voting && voting.Count(voter => live.UnreachableRegionOf(voter.Node) is not null) * 2 >= voting.Length;
 
     /// <summary>The voters campaign in turn, in the range's order, so that they do not compete. The first one waits only for the end of the lease.</summary>
     private bool IsMyTurn(RangeId range, ReplicaAcceptor acceptor)

@@ -34,15 +34,20 @@ internal sealed class MetaCache
     private readonly NodeStorage _storage;
     private readonly LeaderRoutes _routes;
     private readonly TimeProvider _time;
+    private readonly CatalogFile? _file;
     private readonly ulong _sender = (ulong)Random.Shared.NextInt64();
     private Task<MetaSnapshot>? _refresh;
     private volatile MetaSnapshot? _current;
 
+    /// <summary>The rows of the newest view: none in a database of one region, and null before the first refresh. Only the refresh that runs uses them.</summary>
+    private List<ScanItem>? _rows;
+
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
     private long _confirmedAt;
 
-    public MetaCache(NodeStorage storage, LeaderRoutes routes, TimeProvider time)
+    public MetaCache(NodeStorage storage, LeaderRoutes routes, TimeProvider time, CatalogFile? file = null)
     {
+        _file = file;
         _storage = storage;
         _routes = routes;
         _time = time;
@@ -56,6 +61,9 @@ internal sealed class MetaCache
 
     /// <summary><see cref="Current"/> has every change that is older than this.</summary>
     public TimeSpan Age => _current is null ? TimeSpan.MaxValue : _time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
+
+    /// <summary>Why no refresh can succeed while this node's region is cut off; null if one may.</summary>
+    public Failure? WhyCutOff => _routes.WhyCutOff(MetaRange);
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
@@ -77,6 +85,18 @@ internal sealed class MetaCache
         lock (_lock)
             next = _refresh is null || _refresh == underway ? _refresh = FetchAsync() : _refresh;
         return await next.WaitAsync(cancellationToken);
+    }
+
+    /// <summary>Takes the view that this node had before it started, unless it has one. For a node that cannot reach the meta range in other regions.</summary>
+    public void RecallLast()
+    {
+        lock (_lock)
+        {
+            if (_current is not null || _file?.TryLoad() is not var (snapshot, age))
+                return;
+            Volatile.Write(ref _confirmedAt, _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency));
+            _current = snapshot;
+        }
     }
 
     /// <summary>Refreshes the view, if the meta range answers in time.</summary>
@@ -210,16 +230,24 @@ internal sealed class MetaCache
             var catalog = await ReadAsync(leader => leader.ReadAsync(new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation))).ConfigureAwait(false);
             if (!catalog.Found)
                 throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet"));
-            if (_current is { } current && current.Version == catalog.Version)
+            if (_current is { } current && current.Version == catalog.Version && _rows is not null)
             {
                 Volatile.Write(ref _confirmedAt, began);
+                Keep(current);
                 Remember(current); // it may not have been saved
                 return current;
             }
 
-            var snapshot = MetaSnapshot.FromRows(await ReadAllAsync(catalog.ReadTimestamp).ConfigureAwait(false));
-            if (_current is null || snapshot.Version > _current.Version)
-                _current = snapshot;
+            var rows = await ReadAllAsync(catalog.ReadTimestamp).ConfigureAwait(false);
+            var snapshot = MetaSnapshot.FromRows(rows);
+            if (_current is null || snapshot.Version >= _current.Version)
+            {
+                _rows = snapshot.Regions.Count > 1 ? rows : [];
+                Keep(snapshot); // first, so that no restart takes this node back behind what it has acted on
+                lock (_lock)
+                    _current = snapshot;
+            }
+
             Volatile.Write(ref _confirmedAt, began);
             Remember(snapshot);
             return _current;
@@ -229,6 +257,12 @@ internal sealed class MetaCache
             lock (_lock)
                 _refresh = null;
         }
+    }
+
+    private void Keep(MetaSnapshot snapshot)
+    {
+        if (_rows is [_, ..])
+            _file?.Save(snapshot.Version, _rows);
     }
 
     private void Remember(MetaSnapshot snapshot)

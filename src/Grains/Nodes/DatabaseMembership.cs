@@ -40,6 +40,7 @@ internal sealed class DatabaseMembership(
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _firstReady = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _started = time.GetTimestamp();
     private volatile string? _notReady = "the node is starting";
 
     /// <summary>Why the node is not ready; null if it is.</summary>
@@ -70,9 +71,10 @@ internal sealed class DatabaseMembership(
             }
             catch (Exception exception)
             {
-                notReady = exception is GrainDbException ? exception.Message : $"the meta range does not answer: {exception.Message}";
+                notReady = GoesOnAlone() ? null : exception is GrainDbException ? exception.Message : $"the meta range does not answer: {exception.Message}";
             }
 
+            notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
             if (notReady != _notReady)
                 DatabaseMembershipLog.Changed(logger, notReady ?? "ready");
             _notReady = notReady;
@@ -86,6 +88,26 @@ internal sealed class DatabaseMembership(
             _firstReady.TrySetResult();
             await timer.WaitForNextTickAsync(stopping);
         }
+    }
+
+    /// <summary>
+    /// Whether the node serves from its last view while the meta range does not answer. It does where other regions may be the cause. It takes the view from
+    /// its disk only after it has tried to reach them, because that view may be long outdated.
+    /// </summary>
+    private bool GoesOnAlone()
+    {
+        if (!live.HasFarNodes || live.IsConnecting)
+            return false;
+        if (meta.WhyCutOff is not null || (live.UnreachableRegions.Count > 0 && time.GetElapsedTime(_started) > LongestRound))
+            meta.RecallLast();
+        if (meta.Current is not { Catalog.HadCache: true } snapshot || snapshot.Catalog.DatabaseId != storage.Identity.DatabaseId
+            || snapshot.FindNode(node.Name) is not { State: not NodeState.Removed } row || row.Incarnation != storage.Identity.Incarnation)
+        {
+            return false;
+        }
+
+        sagas.Follow(snapshot);
+        return true;
     }
 
     private async Task<string?> RoundAsync(CancellationToken cancellationToken)

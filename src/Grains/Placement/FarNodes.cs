@@ -15,6 +15,13 @@ internal sealed class FarNodes
     /// <summary>By name. The instance is replaced with each change.</summary>
     public ImmutableDictionary<string, FarNode> All => Volatile.Read(ref _all);
 
+    /// <summary>Whether each link has had its first chance. Before that, a region that does not answer is only not connected yet.</summary>
+    public bool IsSettled
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     public void Set(string name, FarNode node) => ImmutableInterlocked.Update(ref _all, all => all.SetItem(name, node));
 
     public void Remove(string name) => ImmutableInterlocked.TryRemove(ref _all, name, out _);

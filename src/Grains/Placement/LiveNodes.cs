@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Placement;
 
@@ -34,6 +35,18 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// <summary>The region of a node if no node of that region answers; otherwise null.</summary>
     public string? UnreachableRegionOf(string node) =>
         Current() is { Unreachable.Count: > 0 } view && view.Far.TryGetValue(node, out var found) && view.Unreachable.Contains(found.Region) ? found.Region : null;
+
+    /// <summary>Whether this node has just started, and still makes its first connections to other regions.</summary>
+    public bool IsConnecting => HasFarNodes && !far!.IsSettled;
+
+    /// <summary>Names the unreachable regions of a strong range if they leave it no majority here; otherwise null.</summary>
+    public string? FindCutOff(RangeDescriptor range)
+    {
+        if (UnreachableRegions.Count == 0)
+            return null;
+        var regions = range.Nodes.Select(UnreachableRegionOf).OfType<string>().ToList();
+        return regions.Count * 2 >= range.Replicas.Length ? string.Join(" and ", regions.Distinct(StringComparer.Ordinal)) : null;
+    }
 
     /// <summary>Returns a live node through which a grain of a region can be called; null if the region is in this Orleans cluster.</summary>
     /// <exception cref="PlacementUnavailableException">No node of the region answers.</exception>

@@ -95,16 +95,19 @@ internal sealed class KeyRangeGrain(
         (_leader, _failure, _suggestedLeader) = (result.Leader, result.Failure, result.SuggestedLeader);
         if (_leader is not null)
             return;
-        var next = result.Descriptor is { } descriptor ? (_suggestedLeader is null ? null : live.Find(_suggestedLeader)) ?? NextNode(descriptor) : null;
+        var heir = result.Descriptor is { } descriptor ? (_suggestedLeader is { } suggested && live.Find(suggested) is not null ? suggested : NextNode(descriptor)) : null;
+        if (heir is not null && live.IsFar(heir))
+            routes.On(Range, heir).StandAsync().Ignore(); // no activation moves to the Orleans cluster of another region
+        var next = heir is null ? null : live.FindNear(heir);
         this.RegisterGrainTimer(_ => { Leave(next); return Task.CompletedTask; }, next is null ? RetryAfter : MoveAfter, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The live node that comes after this one in the range's order, around its end; null when there is no other.</summary>
-    private SiloAddress? NextNode(RangeDescriptor descriptor)
+    private string? NextNode(RangeDescriptor descriptor)
     {
         var nodes = descriptor.Nodes.ToList();
         var own = nodes.IndexOf(node.Name);
-        return live.FirstToLead(nodes.Skip(own + 1).Concat(nodes.Take(own))) is { } next ? live.Find(next) : null;
+        return live.FirstToLead(nodes.Skip(own + 1).Concat(nodes.Take(own)));
     }
 
     /// <summary>

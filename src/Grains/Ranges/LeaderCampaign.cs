@@ -52,6 +52,8 @@ internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRa
             partitioning = map.Keyspace.Partitioning;
         }
 
+        if (live.FindCutOff(descriptor) is { } region)
+            return new() { Failure = Failure.NotApplied(ErrorCode.Unavailable, $"range {descriptor.Id} has no majority without region {region}") };
         if (local.Find(descriptor.Id) is null && WhyNotByClock(descriptor, out var right) is { } off)
             return new() { Failure = Failure.NotApplied(ErrorCode.Unavailable, off), SuggestedLeader = right, Descriptor = descriptor };
         var (leader, failure, suggested) = await host.LeadAsync(descriptor, partitioning, activation);

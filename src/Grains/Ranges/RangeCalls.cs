@@ -81,7 +81,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                     refreshed = await meta.TryRefreshAsync(budget.Left, cancellationToken);
                     if (refreshed)
                         continue;
-                    found = Failure.NotApplied(ErrorCode.Unavailable, $"{found.Detail} in this node's view, which may be outdated, and the meta range does not answer");
+                    found = meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, $"{found.Detail} in this node's view, which may be outdated, and the meta range does not answer");
                 }
 
                 failure = found;

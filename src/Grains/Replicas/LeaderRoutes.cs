@@ -36,10 +36,17 @@ internal sealed class LeaderRoutes(
     {
         if (local.Find(range) is { } leader)
             return leader;
+        if (descriptor is not null && WhyCutOff(descriptor) is { } cutOff)
+            throw new GrainDbException(cutOff);
         var route = FindElsewhere(range, descriptor);
         route.Descriptor = descriptor;
         return route;
     }
+
+    /// <summary>The refusal for a range that has no majority in the regions which this node reaches; null if it may have one.</summary>
+    public Failure? WhyCutOff(RangeDescriptor range) => live.FindCutOff(range) is { } region
+        ? Failure.NotApplied(ErrorCode.RegionUnreachable, $"range {range.Id} of keyspace '{range.Keyspace}' needs region {region}, of which no node answers") with { RetryAfter = PauseBetweenCampaigns }
+        : null;
 
     /// <summary>The leader on a given node. It may not lead.</summary>
     public IRangeLeaderGrain On(RangeId range, string name) => (IRangeLeaderGrain)To(range, name).Grain;
@@ -66,7 +73,10 @@ internal sealed class LeaderRoutes(
         }
 
         var directory = RoutesTo(range).Directory ??= new(range, node: null, grains.GetGrain<IKeyRangeGrain>(range.Value), IsReplaced, time);
-        return Found(range) ?? (directory.UnreachableFor is { } searched ? Search(descriptor, searched) : null) ?? directory;
+
+        // The directory of one region cannot name a leader in another one.
+        var searched = directory.UnreachableFor ?? (directory.HasFailed && descriptor?.Nodes.Any(live.IsFar) == true ? TimeSpan.Zero : null);
+        return Found(range) ?? (searched is null ? null : Search(descriptor, searched.Value)) ?? directory;
     }
 
     /// <summary>The node that leads, or was just asked to lead; null when none is known.</summary>

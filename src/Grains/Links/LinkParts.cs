@@ -1,0 +1,16 @@
+using GrainDb.Grains.Node;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace GrainDb.Grains.Links;
+
+/// <summary>What connects a node with the Orleans clusters of other regions.</summary>
+internal static class LinkParts
+{
+    public static void AddRegionLinks(this IServiceCollection services, IRegionNetwork network)
+    {
+        services.AddSingleton(network);
+        services.AddSingleton<ArrivedCalls>();
+        services.AddSingleton<IOutgoingGrainCallFilter, FarCallFilter>();
+        services.AddPart<RegionLinks>();
+    }
+}

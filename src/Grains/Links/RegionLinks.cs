@@ -1,0 +1,121 @@
+using System.Collections.Concurrent;
+using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement;
+using Microsoft.Extensions.Logging;
+using Orleans.Serialization;
+
+namespace GrainDb.Grains.Links;
+
+/// <summary>Keeps a link to every node of the other regions, and takes their links while this node's silo is active. See docs/protocols/regions.md.</summary>
+internal sealed class RegionLinks(
+    IRegionNetwork network, FarNodes far, LiveNodes live, ArrivedCalls arrived, ILocalSiloDetails silo, Serializer serializer, TimeProvider time, ILogger<RegionLinks> logger)
+    : BackgroundLoop
+{
+    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The round of a node that knows no other region.</summary>
+    private static readonly TimeSpan IdleRound = TimeSpan.FromSeconds(1);
+
+    /// <summary>A starting node waits this long for its first connections before it takes a region for unreachable.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
+
+    /// <summary>An incoming connection ends after so many times the silence that makes a node count as down.</summary>
+    private const int SilencesUntilClosed = 20;
+
+    private readonly ConcurrentDictionary<string, (OutgoingLink Link, CancellationTokenSource Ending, Task Running)> _links = new(StringComparer.Ordinal);
+    private IReadOnlySet<string> _told = new HashSet<string>(StringComparer.Ordinal);
+
+    /// <summary>Leaders reach their replicas until the node has stopped.</summary>
+    protected override int Stage => NodeStage.Storage;
+
+    protected override ILogger Logger => logger;
+
+    /// <summary>The link to a node of another region; null for any other node.</summary>
+    public OutgoingLink? Find(string node) => _links.TryGetValue(node, out var found) ? found.Link : null;
+
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        var listening = ListenAsync(stopping);
+        try
+        {
+            using var timer = new SharedTimer(Round, time);
+            var (ticked, running) = (time.GetTimestamp(), TimeSpan.Zero);
+            do
+            {
+                // More than two rounds means that this process stood still, and not the others.
+                var passed = TimeSpan.FromTicks(Math.Min(time.GetElapsedTime(ticked).Ticks, 2 * Round.Ticks));
+                (ticked, running) = (time.GetTimestamp(), running + passed);
+                await FollowNetworkAsync(stopping);
+                far.IsSettled |= running > StartPatience || _links.All(link => link.Value.Link.HasTried);
+                Tick(passed);
+                timer.Period = _links.IsEmpty ? IdleRound : Round;
+            }
+            while (await timer.WaitForNextTickAsync(stopping));
+        }
+        finally
+        {
+            await Task.WhenAll(_links.Keys.Select(EndAsync).Append(listening).ToList()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task FollowNetworkAsync(CancellationToken stopping)
+    {
+        var nodes = network.Nodes;
+        foreach (var (name, _) in _links.Where(link => nodes.GetValueOrDefault(link.Key) != link.Value.Link.Region))
+            await EndAsync(name);
+        foreach (var (name, region) in nodes.Where(node => !_links.ContainsKey(node.Key)))
+        {
+            far.Set(name, new FarNode(region, Silo: null));
+            var (link, ending) = (new OutgoingLink(name, region, network, far, serializer, time, logger), CancellationTokenSource.CreateLinkedTokenSource(stopping));
+            _links[name] = (link, ending, Task.Run(() => link.RunAsync(ending.Token), CancellationToken.None));
+        }
+    }
+
+    private async Task EndAsync(string name)
+    {
+        if (!_links.TryRemove(name, out var link))
+            return;
+        await link.Ending.CancelAsync();
+        await link.Running;
+        link.Ending.Dispose();
+        far.Remove(name);
+    }
+
+    /// <summary>Calls to one silent node go on waiting, because it may only be busy. If its whole region is silent, the link is cut.</summary>
+    private void Tick(TimeSpan passed)
+    {
+        foreach (var (_, (link, _, _)) in _links)
+            link.Tick(passed);
+
+        var unreachable = live.UnreachableRegions;
+        foreach (var (_, (link, _, _)) in _links.Where(link => unreachable.Contains(link.Value.Link.Region)))
+            link.GiveCallsUp();
+        if (!far.IsSettled || ReferenceEquals(unreachable, _told))
+            return;
+        foreach (var region in unreachable.Except(_told, StringComparer.Ordinal))
+            LinkLog.Unreachable(logger, region);
+        foreach (var region in _told.Except(unreachable, StringComparer.Ordinal))
+            LinkLog.Reachable(logger, region);
+        _told = unreachable;
+    }
+
+    /// <summary>A silo that is not active drops calls. So other regions reach this node exactly as long as its own region counts it as up.</summary>
+    private async Task ListenAsync(CancellationToken stopping)
+    {
+        using var timer = new SharedTimer(Round / 2, time);
+        while (!live.IsActive(silo.SiloAddress))
+            await timer.WaitForNextTickAsync(stopping);
+
+        using var active = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var ended = active.Token;
+        using var listening = network.Listen(stream =>
+            new IncomingLink(new LinkConnection(stream, network.Delay, time), arrived.CallAsync, serializer).RunAsync(silo.SiloAddress, network.Silence * SilencesUntilClosed, ended));
+        while (live.IsActive(silo.SiloAddress))
+        {
+            timer.Period = _links.IsEmpty ? IdleRound : Round;
+            await timer.WaitForNextTickAsync(stopping);
+        }
+
+        await active.CancelAsync();
+    }
+}

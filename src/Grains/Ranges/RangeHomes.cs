@@ -1,0 +1,20 @@
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Grains.Ranges;
+
+/// <summary>The grain of a range lives in the region of the first node that can lead it.</summary>
+internal sealed class RangeHomes(MetaCache meta, LiveNodes live, LocalRanges local) : IGrainHomes
+{
+    public GrainType Type { get; } = GrainType.Create(GrainTypes.Range);
+
+    public string? NodeFor(GrainId grain)
+    {
+        var id = new RangeId(grain.GetIntegerKey());
+        if (local.Find(id) is not null || meta.Find(id) is not { } range)
+            return null;
+        return live.FindCutOff(range) is { } region ? throw PlacementUnavailableException.OfRegion(region) : live.FirstToLead(range.Nodes);
+    }
+}

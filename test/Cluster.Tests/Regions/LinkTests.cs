@@ -1,0 +1,52 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace GrainDb.Cluster.Tests.Regions;
+
+public sealed class LinkTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Any_region_takes_a_request_and_one_that_is_cut_off_restarts_refuses_and_comes_back()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit });
+        var (eu, us) = (cluster.Nodes[0], cluster.Nodes[1]);
+        foreach (var node in cluster.Nodes)
+            node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+
+        Assert.Equal(HttpStatusCode.Created, (await us.Http.PutAsync("/v1/kv/default/k", new StringContent("1"), Token)).StatusCode);
+        using var read = await us.Http.GetAsync("/v1/kv/default/k", Token);
+        Assert.Equal("1", await read.Content.ReadAsStringAsync(Token));
+        Assert.StartsWith("region=eu,", read.Headers.GetValues("GrainDb-Served-By").Single(), StringComparison.Ordinal);
+
+        // An exception crosses the link as it is.
+        var leader = us.Services.GetRequiredService<IGrainFactory>().GetGrain<IRangeLeaderGrain>("99999@eu1");
+        Assert.Equal(ErrorCode.RangeMoved, (await Assert.ThrowsAsync<GrainDbException>(() => leader.SplitAsync(null))).Failure.Code);
+
+        await cluster.CutRegionAsync("us");
+        await cluster.KillAsync(us);
+        await cluster.RestartAsync(us);
+
+        Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.PutAsync("/v1/kv/default/k", new StringContent("2"), Token)));
+        Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.GetAsync("/v1/kv/unknown/k", Token)));
+        var far = us.Services.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>("eu1");
+        Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(far.ReportAsync)).IsRegionUnreachable);
+        Assert.Equal(HttpStatusCode.OK, (await eu.Http.PutAsync("/v1/kv/default/k", new StringContent("3"), Token)).StatusCode);
+
+        await cluster.HealAsync();
+        Assert.Equal("3", await us.Http.GetStringAsync("/v1/kv/default/k", Token));
+    }
+
+    private static async Task<string?> CodeOfAsync(Task<HttpResponseMessage> request)
+    {
+        using var answer = await request;
+        return (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("code").GetString();
+    }
+}
