@@ -47,7 +47,7 @@ internal sealed class ClockWatch(
     private readonly TaskCompletionSource _firstRight = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TimeSpan _difference;
     private ClockFile? _saved;
-    private long? _savedAt;
+    private (long At, DateTimeOffset Timestamps)? _savedAt;
     private string _state = "";
     private volatile ClockVerdict _verdict = new(null, [], []);
 
@@ -170,9 +170,10 @@ internal sealed class ClockWatch(
 
     private void Save()
     {
-        if (_savedAt is { } last && clocks.GetElapsedTime(last) < ClockFile.Interval)
+        // After the clocks were set ahead, the last file no longer bounds the timestamps.
+        if (_savedAt is var (last, timestamps) && clocks.GetElapsedTime(last) < ClockFile.Interval && time.GetUtcNow() - timestamps < ClockFile.Interval)
             return;
-        _savedAt = clocks.GetTimestamp();
+        _savedAt = (clocks.GetTimestamp(), time.GetUtcNow());
         try
         {
             new ClockFile(time.Agreed, time.GetUtcNow()).Save(storage.Files, node.DataDirectory);
