@@ -46,6 +46,7 @@ internal static class KeyspaceBinder
             Retention = body.Retention is null ? TimeSpan.FromHours(1) : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention),
             SplitKeys = splitKeys,
             DefaultIsolation = BindIsolation(body) ?? IsolationLevel.Snapshot,
+            Regions = RegionsBinder.Bind(body.Regions),
         };
     }
 
@@ -82,6 +83,7 @@ internal static class KeyspaceBinder
                 var other => throw Wrong("conflict", other, "siblings, lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register"),
             },
             Sloppy = body.Sloppy ?? false,
+            Regions = RegionsBinder.Bind(body.Regions),
         };
     }
 
@@ -89,10 +91,12 @@ internal static class KeyspaceBinder
         ? Bounded("replicationFactor", wanted, KeyspaceLimits.MaxReplicationFactor)
         : KeyspaceDescriptor.DefaultReplicationFactor;
 
-    /// <summary>Converts a body to a change. Only the number of replicas, retention and default isolation can change.</summary>
+    /// <summary>Converts a body to a change. Only the number of replicas, retention, default isolation and regions can change; of a system keyspace only the regions.</summary>
     public static KeyspacePatch BindPatch(string name, KeyspaceBody body)
     {
-        CheckName(name);
+        var regions = RegionsBinder.Bind(body.Regions);
+        if (regions is null || !KeyspaceName.IsValid(name))
+            CheckName(name);
         CheckFamily(body);
         var fixedMember = body switch
         {
@@ -105,12 +109,13 @@ internal static class KeyspaceBinder
             _ => null,
         };
         if (fixedMember is not null)
-            throw BadInput.Request($"{fixedMember} is fixed when the keyspace is created; only replicationFactor, retention and defaultIsolation can change.");
-        return body.Retention is null && body.DefaultIsolation is null && body.ReplicationFactor is null
-            ? throw BadInput.Request("The body changes nothing; give replicationFactor, retention or defaultIsolation.")
+            throw BadInput.Request($"{fixedMember} is fixed when the keyspace is created; only replicationFactor, retention, defaultIsolation and regions can change.");
+        return body.Retention is null && body.DefaultIsolation is null && body.ReplicationFactor is null && regions is null
+            ? throw BadInput.Request("The body changes nothing; give replicationFactor, retention, defaultIsolation or regions.")
             : new KeyspacePatch(body.Retention is null ? null : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention), BindIsolation(body))
             {
                 ReplicationFactor = body.ReplicationFactor is { } factor ? Bounded("replicationFactor", factor, KeyspaceLimits.MaxReplicationFactor) : null,
+                Regions = regions,
             };
     }
 

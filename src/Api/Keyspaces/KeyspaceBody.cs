@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace GrainDb.Api.Keyspaces;
 
-/// <summary>The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention and defaultIsolation.</summary>
+/// <summary>The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation and regions.</summary>
 public sealed record KeyspaceBody
 {
     [Description("strong (default): linearizable keys and transactions. eventual: any replica accepts writes.")]
@@ -35,6 +35,10 @@ public sealed record KeyspaceBody
 
     [Description("In eventual keyspaces: whether hints on other nodes count toward the level of a write; false by default.")]
     public bool? Sloppy { get; init; }
+
+    [Description("Where the data is kept. Strong: {\"home\":\"eu\",\"survive\":\"node\"|\"region\",\"readers\":[\"us\"],\"rules\":[{\"prefix\":\"us/\",\"home\":\"us\"}]}; "
+        + "required where the database has several regions. Eventual: [\"eu\",\"us\"], each with replicationFactor replicas. Can be changed later.")]
+    public JsonElement Regions { get; init; }
 
     [Description("Not supported in this version.")]
     public JsonElement Placement { get; init; }

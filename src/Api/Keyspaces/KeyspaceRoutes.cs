@@ -32,7 +32,7 @@ internal static class KeyspaceRoutes
             .WithAnswer(StatusCodes.Status200OK, "The keyspace exists with the same configuration.", typeof(KeyspaceView))
             .WithErrors([.. Calls, .. Bodies, ErrorCode.KeyspaceExists, ErrorCode.UnsupportedForFamily, ErrorCode.Forbidden, ErrorCode.InvalidKey, ErrorCode.KeyTooLarge]);
         group.MapPatch("/{name}", api.PatchAsync).WithName("patchKeyspace").WithSummary("Change a keyspace")
-            .WithDescription("Changes retention or default isolation. Everything else is fixed at creation.")
+            .WithDescription("Changes replication factor, retention, default isolation or regions. Everything else is fixed at creation. New regions begin an operation.")
             .WithPath("name", "Its name.")
             .WithJsonBody(typeof(KeyspaceBody), required: true)
             .WithIdempotency()

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keyspaces;
@@ -20,6 +21,14 @@ public sealed record KeyspaceView(
     bool System,
     long Generation)
 {
+    [Description("Where the data is kept, as a request gives it. Missing if the keyspace stays in the region in which it was created.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public object? Regions { get; init; }
+
+    [Description("Only in the answer to a change of regions: the id of the operation that moves the data.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Operation { get; init; }
+
     internal static KeyspaceView Of(KeyspaceDescriptor keyspace) => new(
         keyspace.Name,
         keyspace.Family == KeyspaceFamily.Strong ? "strong" : "eventual",
@@ -32,7 +41,10 @@ public sealed record KeyspaceView(
         keyspace.Family == KeyspaceFamily.Eventual ? keyspace.Sloppy : null,
         [.. keyspace.SplitKeys.Select(key => new SplitKey(key))],
         keyspace.IsSystem,
-        keyspace.Generation);
+        keyspace.Generation)
+    {
+        Regions = HomesView.Of(keyspace.Regions),
+    };
 }
 
 /// <summary>All keyspaces by name.</summary>

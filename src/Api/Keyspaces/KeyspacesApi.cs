@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
@@ -55,13 +56,17 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         var idempotencyKey = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var patch = KeyspaceBinder.BindPatch(name, JsonBody.Parse(bytes, KeyspaceJson.Default.KeyspaceBody));
-        if (await directory.FindAsync(name, KeyRequest.ReadTimeout(context.Request.Headers), deadline.Token) is { Family: KeyspaceFamily.Eventual })
+        if (patch is not { Retention: null, DefaultIsolation: null }
+            && await directory.FindAsync(name, KeyRequest.ReadTimeout(context.Request.Headers), deadline.Token) is { Family: KeyspaceFamily.Eventual })
+        {
             throw BadInput.Unsupported($"The keyspace '{name}' is eventual, so it has neither retention nor defaultIsolation: "
                 + "it keeps no old versions and has no transactions.");
+        }
+
         var stamp = RequestHash.Stamp(idempotencyKey, "PATCH /v1/keyspaces", name, bytes);
         var change = await catalog.UpdateAsync(name, patch, stamp, deadline.Token);
         IdempotencyKey.SetReplay(context.Response.Headers, change.IsRepeated);
-        return TypedResults.Ok(KeyspaceView.Of(change.Keyspace));
+        return TypedResults.Ok(KeyspaceView.Of(change.Keyspace) with { Operation = change.Operation });
     }
 
     public async Task<NoContent> DeleteAsync(string name, HttpContext context)
@@ -77,9 +82,12 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         return TypedResults.NoContent();
     }
 
-    /// <summary>Split keys are keys, so a caller sees only those in its scopes.</summary>
-    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) =>
-        KeyspaceView.Of(caller is null ? keyspace : keyspace with { SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))] });
+    /// <summary>Split keys and prefixes are keys, so a caller sees only those in its scopes.</summary>
+    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) => KeyspaceView.Of(caller is null ? keyspace : keyspace with
+    {
+        SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))],
+        Regions = keyspace.Regions is { } regions ? regions with { Rules = [.. regions.Rules.Where(rule => caller.Covers(keyspace.Name, Encoding.UTF8.GetBytes(rule.Prefix)))] } : null,
+    });
 
     private static GrainDbException NotFound(string name) =>
         BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'.");

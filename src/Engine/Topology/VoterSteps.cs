@@ -20,8 +20,14 @@ public static class VoterSteps
     /// <param name="canTakeOver">Whether a voter could lead now.</param>
     /// <returns>The nodes that should vote after the next change; null when this leader has none to make now.</returns>
     public static IReadOnlyList<string>? Next(
-        IReadOnlyList<string> voters, string leader, IReadOnlyList<string> target, Func<string, bool> isUp, Func<string, bool> canTakeOver)
+        IReadOnlyList<string> voters, string leader, IReadOnlyList<string> target, Func<string, bool> isUp, Func<string, bool> canTakeOver) =>
+        Next(voters, leader, target, isUp, canTakeOver, _ => null);
+
+    /// <summary>The same over regions. A voter is replaced by one of its own region where that is possible, so that no region gets a majority on the way.</summary>
+    public static IReadOnlyList<string>? Next(
+        IReadOnlyList<string> voters, string leader, IReadOnlyList<string> target, Func<string, bool> isUp, Func<string, bool> canTakeOver, Func<string, string?> regionOf)
     {
+        ArgumentNullException.ThrowIfNull(regionOf);
         ArgumentNullException.ThrowIfNull(voters);
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(isUp);
@@ -39,12 +45,16 @@ public static class VoterSteps
             return null;
 
         // With fewer voters than wanted, one is added and none removed. Otherwise voters that are down are removed first.
-        var leaving = voters.Except(target, StringComparer.Ordinal).Where(name => name != leader).OrderBy(isUp).FirstOrDefault();
+        var leaving = voters.Except(target, StringComparer.Ordinal)
+            .Where(name => name != leader)
+            .OrderBy(isUp)
+            .ThenByDescending(name => joining.Exists(other => regionOf(other) == regionOf(name)))
+            .FirstOrDefault();
         if (joining.Count > 0 && voters.Count < target.Count)
             leaving = null;
         if (joining.Count == 0 && leaving is null)
             return null;
-        string[] next = [.. voters.Where(name => name != leaving), .. joining.Take(1)];
+        string[] next = [.. voters.Where(name => name != leaving), .. joining.OrderByDescending(name => leaving is not null && regionOf(name) == regionOf(leaving)).Take(1)];
         return next.Count(name => name == leader || isUp(name)) * 2 > next.Length ? next : null;
     }
 }

@@ -1,10 +1,12 @@
-using GrainDb.Engine.Ring;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Keyspaces;
@@ -19,7 +21,8 @@ namespace GrainDb.Grains.Keyspaces;
 /// and the nodes then remove replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on. The stamp of
 /// a request that may be repeated is stored with the first write.
 /// </summary>
-internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, RangeCalls calls, HybridLogicalClock clock, TimeProvider time) : IKeyspaceCatalog
+internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, RangeCalls calls, HybridLogicalClock clock, TimeProvider time)
+    : IKeyspaceCatalog
 {
     /// <summary>
     /// How long a change that may have begun is carried on through failures, such as of a node that died and is not declared dead yet. After that its caller is told that it is not finished.
@@ -59,6 +62,15 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     {
         if (KeyspaceRules.Check(keyspace) is { } invalid)
             throw new GrainDbException(invalid);
+        if (keyspace is { Family: KeyspaceFamily.Strong, Regions: null } && live.HasFarNodes
+            && await meta.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot && snapshot.FindKeyspace(keyspace.Name) is null)
+        {
+            var regions = RegionRings.Of(snapshot).DataRegions;
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"regions.home is missing: the database has the regions {string.Join(", ", regions)}, so a strong keyspace needs a home, such as \"regions\":{{\"home\":\"{regions[0]}\"}}");
+        }
+
         return await EnsureAsync(keyspace with { RestoredTo = default }, KeyspacePlacement.Starts(keyspace), idempotency, Patience, cancellationToken);
     }
 
@@ -68,7 +80,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
 
     /// <summary>Creates a keyspace for a restore, with the ranges that it had. It stays hidden, because it has <see cref="KeyspaceDescriptor.RestoredTo"/>. One attempt.</summary>
     public Task<KeyspaceChange> CreateHiddenAsync(KeyspaceDescriptor keyspace, byte[][] starts, CancellationToken cancellationToken) =>
-        EnsureAsync(keyspace, starts, idempotency: null, TimeSpan.Zero, cancellationToken);
+        EnsureAsync(keyspace, KeyspacePlacement.WithCuts(keyspace, starts), idempotency: null, TimeSpan.Zero, cancellationToken);
 
     private async Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, byte[][] starts, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
     {
@@ -124,32 +136,11 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             {
                 var snapshot = await meta.RefreshAsync(cancellationToken);
                 if (repeated is { } original)
-                    return new KeyspaceChange(KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []), Created: false, IsRepeated: true);
-                var existing = Existing(snapshot, name);
-                if (existing.State != KeyspaceState.Active)
-                    throw NotThere(name);
-                var changed = existing.Keyspace with
-                {
-                    Retention = patch.Retention ?? existing.Keyspace.Retention,
-                    DefaultIsolation = patch.DefaultIsolation ?? existing.Keyspace.DefaultIsolation,
-                    ReplicationFactor = patch.ReplicationFactor ?? existing.Keyspace.ReplicationFactor,
-                    HasDefaultReplicationFactor = patch.ReplicationFactor is null && existing.Keyspace.HasDefaultReplicationFactor,
-                };
-                if (patch.ReplicationFactor is { } factor && snapshot.Rings.GetValueOrDefault(node.Region)?.Nodes.Count is var nodes && factor > nodes)
-                    throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {node.Region} has {nodes} active nodes, and each replica needs one of its own");
-                if (changed.Family == KeyspaceFamily.Eventual && changed.ReplicationFactor < existing.Keyspace.ReplicationFactor)
-                {
-                    throw Failed(
-                        ErrorCode.InvalidRequest,
-                        $"replicationFactor {changed.ReplicationFactor}: an eventual keyspace cannot have fewer replicas than now, {existing.Keyspace.ReplicationFactor}");
-                }
-
-                if (KeyspaceRules.Check(changed) is { } invalid)
-                    throw new GrainDbException(invalid);
-                changed = changed with { Generation = changed.Generation + 1 };
-                var change = await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(changed, KeyspaceState.Active)], KeyspaceAnswer.Put(idempotency, changed), cancellationToken);
+                    return Updated(KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []), patch, isRepeated: true);
+                var changed = KeyspacePatches.Apply(snapshot, name, patch);
+                var change = await meta.TryChangeAsync(snapshot, snapshot.Catalog, RowsOfUpdate(snapshot, changed, patch), KeyspaceAnswer.Put(idempotency, changed), cancellationToken);
                 if (change.IsDone)
-                    return new KeyspaceChange(changed, Created: false, IsRepeated: false);
+                    return Updated(changed, patch, isRepeated: false);
                 repeated = change.Repeated;
             }
             catch (Exception exception) when (mayBeChanged || IsUnknown(exception))
@@ -158,6 +149,20 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 await PauseAsync(exception, budget, $"keyspace '{name}' may be changed", cancellationToken);
             }
         }
+    }
+
+    private static KeyspaceChange Updated(KeyspaceDescriptor keyspace, KeyspacePatch patch, bool isRepeated) =>
+        new(keyspace, Created: false, isRepeated) { Operation = patch.Regions is null ? null : OperationRow.IdOfRegions(keyspace) };
+
+    /// <summary>New regions begin an operation. Leaders and the balancer derive its splits and moves from the keyspace's row.</summary>
+    private IEnumerable<MetaChange> RowsOfUpdate(MetaSnapshot snapshot, KeyspaceDescriptor changed, KeyspacePatch patch)
+    {
+        var row = MetaChange.Put(changed, KeyspaceState.Active);
+        if (patch.Regions is null)
+            return [row];
+        var operation = new OperationRow(OperationRow.IdOfRegions(changed), OperationKind.Regions, Node: null, time.GetUtcNow()) { Keyspace = changed.Name };
+        var key = MetaRows.OperationKey(operation.Id);
+        return [row, MetaChange.Put(key, operation), .. OperationRow.ForgetOld(snapshot).Where(old => old.Key != key)];
     }
 
     public Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
@@ -245,11 +250,8 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     {
         if (snapshot.KeyspaceRows.Count >= KeyspaceLimits.MaxKeyspaces)
             throw Failed(ErrorCode.InvalidRequest, $"the database has {KeyspaceLimits.MaxKeyspaces} keyspaces, which is the limit");
-        if (snapshot.Rings.GetValueOrDefault(node.Region) is not { } ring)
-            throw Failed(ErrorCode.Unavailable, $"region {node.Region} has no active node");
-        var factor = KeyspaceRules.FactorFor(keyspace, ring.Nodes.Count);
-        if (factor > ring.Nodes.Count)
-            throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {node.Region} has {ring.Nodes.Count} active nodes, and each replica needs one of its own");
+        var region = RegionRules.RegionForNew(snapshot, keyspace.Name, node.Region);
+        var factor = FactorIn(snapshot, keyspace, region);
         clock.TryReceive(snapshot.Version); // behind the deletion of an earlier keyspace of the name
         keyspace = keyspace with
         {
@@ -257,14 +259,41 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             ReplicationFactor = factor,
             CreatedAt = clock.Now(),
         };
-        var down = await replicas.FindDownAsync(ring, cancellationToken);
-        var required = KeyspacePlacement.RequiredReplicas(keyspace.Family, factor);
-        if (ring.Nodes.Count - down.Count < required)
-            throw Failed(ErrorCode.Unavailable,
-                $"replicationFactor {factor} needs {required} nodes that are up, and {ring.Nodes.Count - down.Count} of {ring.Nodes.Count} are; down: "
-                + $"{string.Join(", ", down)}");
-        var (catalog, rows) = Place(snapshot, ring, keyspace, starts, down);
+        var down = await replicas.FindDownAsync(snapshot, cancellationToken);
+        var ranges = KeyspacePlacement.Place(snapshot, keyspace, region, starts, down);
+        if (KeyspacePlacement.FindStarved(keyspace.Family, ranges, down) is { } starved)
+            throw TooFewUp(snapshot, keyspace, starved, down);
+        var (catalog, rows) = RowsOfNew(snapshot, keyspace, ranges);
         return await meta.TryChangeAsync(snapshot, catalog, rows, KeyspaceAnswer.Put(idempotency, keyspace), cancellationToken);
+    }
+
+    /// <summary>The replication factor of a new keyspace.</summary>
+    /// <exception cref="GrainDbException">Its regions cannot hold it.</exception>
+    private static int FactorIn(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, string region)
+    {
+        if (keyspace.Regions is { } regions)
+        {
+            return RegionRules.CheckIn(snapshot, keyspace) is { } unfit ? throw new GrainDbException(unfit)
+                : keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor ? RegionRules.DefaultFactor(RegionRings.Of(snapshot), regions)
+                : keyspace.ReplicationFactor;
+        }
+
+        if (snapshot.Rings.GetValueOrDefault(region) is not { } ring)
+            throw Failed(ErrorCode.Unavailable, $"region {region} has no active node");
+        var factor = KeyspaceRules.FactorFor(keyspace, ring.Nodes.Count);
+        return factor <= ring.Nodes.Count
+            ? factor
+            : throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {region} has {ring.Nodes.Count} active nodes, and each replica needs one of its own");
+    }
+
+    private GrainDbException TooFewUp(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, RangeDescriptor range, IReadOnlySet<string> down)
+    {
+        var nodes = range.Nodes.Select(snapshot.RegionOf).Distinct(StringComparer.Ordinal).SelectMany(region => snapshot.Rings[region!].Nodes).Select(member => member.Name).ToList();
+        var missing = nodes.FindAll(down.Contains);
+        return Failed(
+            missing.Exists(name => live.UnreachableRegionOf(name) is not null) ? ErrorCode.RegionUnreachable : ErrorCode.Unavailable,
+            $"replicationFactor {keyspace.ReplicationFactor} needs {KeyspacePlacement.RequiredReplicas(keyspace.Family, range.Replicas.Length)} nodes that are up, "
+            + $"and {nodes.Count - missing.Count} of {nodes.Count} are; down: {string.Join(", ", missing)}");
     }
 
     /// <summary>
@@ -275,25 +304,22 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     /// <returns>Whether it was tried: look again.</returns>
     private async Task<bool> TryPlaceAgainAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
-        if (snapshot.FindNode(map.Ranges[0].Replicas[0].Node) is not { Region: var region } || snapshot.Rings.GetValueOrDefault(region) is not { } ring)
+        if (RegionRules.RegionOf(snapshot, map) is not { } region)
             return false;
-        var down = await replicas.FindDownAsync(ring, cancellationToken);
-        var required = KeyspacePlacement.RequiredReplicas(map.Keyspace.Family, map.Keyspace.ReplicationFactor);
-        if (map.Ranges.All(range => range.Nodes.Count(name => !down.Contains(name)) >= required)
-            || ring.Nodes.Count - down.Count < required || ring.Nodes.Count < map.Keyspace.ReplicationFactor)
-        {
+        var down = await replicas.FindDownAsync(snapshot, cancellationToken);
+        if (KeyspacePlacement.FindStarved(map.Keyspace.Family, map.Ranges, down) is null)
             return false;
-        }
-
-        var (catalog, rows) = Place(snapshot, ring, map.Keyspace, [.. map.Ranges.Select(range => range.Start)], down);
+        var ranges = KeyspacePlacement.Place(snapshot, map.Keyspace, region, [.. map.Ranges.Select(range => range.Start)], down);
+        if (KeyspacePlacement.FindStarved(map.Keyspace.Family, ranges, down) is not null || ranges.Zip(map.Ranges).Any(pair => pair.First.Replicas.Length < pair.Second.Replicas.Length))
+            return false;
+        var (catalog, rows) = RowsOfNew(snapshot, map.Keyspace, ranges);
         await meta.TryChangeAsync(snapshot, catalog, map.Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id))).Concat(rows), cancellationToken);
         return true;
     }
 
-    /// <summary>The rows of a keyspace that is being created, its ranges on live nodes first.</summary>
-    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) Place(MetaSnapshot snapshot, HashRing ring, KeyspaceDescriptor keyspace, byte[][] starts, IReadOnlySet<string> down)
+    /// <summary>The rows of a keyspace that is being created.</summary>
+    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) RowsOfNew(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, RangeDescriptor[] ranges)
     {
-        var ranges = KeyspacePlacement.Place(ring, keyspace, starts, snapshot.Catalog.NextRangeId, down);
         var rows = ranges
             .Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range))
             .Prepend(MetaChange.Put(keyspace, KeyspaceState.Creating));

@@ -1,5 +1,7 @@
+using System.Collections.Frozen;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Ring;
+using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -16,35 +18,41 @@ internal static class KeyspacePlacement
     public static int RequiredReplicas(KeyspaceFamily family, int replicationFactor) => family == KeyspaceFamily.Eventual ? 1 : (replicationFactor / 2) + 1;
 
     /// <summary>The ranges of a keyspace that is to be created, with fresh replicas.</summary>
-    /// <param name="ring">The region's ring.</param>
+    /// <param name="snapshot">What is. The ranges get its next ids.</param>
     /// <param name="keyspace">The keyspace, with its number of replicas.</param>
+    /// <param name="region">Its region, if it names none.</param>
     /// <param name="starts">The first routing key of each range.</param>
-    /// <param name="firstId">The first range's id; the others follow.</param>
-    /// <param name="down">Nodes of the ring that are down.</param>
-    public static RangeDescriptor[] Place(HashRing ring, KeyspaceDescriptor keyspace, byte[][] starts, long firstId, IReadOnlySet<string> down)
+    /// <param name="down">Nodes that are down.</param>
+    public static RangeDescriptor[] Place(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, string region, byte[][] starts, IReadOnlySet<string> down)
     {
-        var wishes = starts.Select((start, index) =>
-        {
-            var id = new RangeId(firstId + index);
-            return new RingRange(id, RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, start), []);
-        }).ToArray();
-        var placed = Assign(ring, wishes, keyspace.ReplicationFactor, name => !down.Contains(name));
+        var wishes = starts.Select((start, index) => new RuledRange(
+            new RingRange(new RangeId(snapshot.Catalog.NextRangeId + index), RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, start), []),
+            keyspace.Regions?.RuleFor(start) ?? new HomeRule("", region))).ToArray();
+        var rings = new RegionRings(snapshot, snapshot.Nodes, lost: FrozenSet<string>.Empty);
+        var placed = RegionPlacement.Place(rings, keyspace, wishes, (ring, ranges, replicas) => Assign(ring, ranges, replicas, name => !down.Contains(name)));
         return
         [
             .. starts.Select((start, index) => new RangeDescriptor(
-                wishes[index].Id,
+                wishes[index].Range.Id,
                 keyspace.Name,
                 start,
                 index + 1 < starts.Length ? starts[index + 1] : null,
                 Generation: 1,
-                [.. placed[index].Select(name => new ReplicaDescriptor(name, Guid.NewGuid()))])),
+                [.. placed[index].Join().Select(name => new ReplicaDescriptor(name, Guid.NewGuid()))])),
         ];
     }
 
     /// <summary>The first routing keys of the ranges that a configuration asks for.</summary>
     public static byte[][] Starts(KeyspaceDescriptor keyspace) => keyspace.Partitioning == KeyspacePartitioning.Hash
         ? [.. Enumerable.Range(0, keyspace.Partitions).Select(index => RoutingKey.PartitionStart(index, keyspace.Partitions))]
-        : [[], .. keyspace.SplitKeys];
+        : WithCuts(keyspace, [[], .. keyspace.SplitKeys]);
+
+    /// <summary>Adds the keys at which the keyspace's rules begin and end.</summary>
+    public static byte[][] WithCuts(KeyspaceDescriptor keyspace, byte[][] starts) => [.. new SortedSet<byte[]>(starts.Concat(RuleCuts.Of(keyspace.Regions)), RuleCuts.KeyOrder)];
+
+    /// <summary>A range of which too few nodes are up to serve it; null if there is none.</summary>
+    public static RangeDescriptor? FindStarved(KeyspaceFamily family, IEnumerable<RangeDescriptor> ranges, IReadOnlySet<string> down) =>
+        ranges.FirstOrDefault(range => range.Nodes.Count(name => !down.Contains(name)) < RequiredReplicas(family, range.Replicas.Length));
 
     /// <summary>The nodes of each range, first choice first, in the order of <paramref name="ranges"/>.</summary>
     /// <param name="ring">The region's ring, with the nodes that are down.</param>

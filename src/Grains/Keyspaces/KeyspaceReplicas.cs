@@ -1,4 +1,3 @@
-using GrainDb.Engine.Ring;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
@@ -17,10 +16,10 @@ internal sealed class KeyspaceReplicas(LiveNodes live, IGrainFactory grains, Tim
     /// <summary>How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.</summary>
     private static readonly TimeSpan MakePatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The nodes of the ring that are down. This node's view of the membership may be a moment old, so none is taken for down without another look.</summary>
-    public async Task<IReadOnlySet<string>> FindDownAsync(HashRing ring, CancellationToken cancellationToken)
+    /// <summary>The members that are down. This node's view of the membership may be a moment old, so none is taken for down without another look.</summary>
+    public async Task<IReadOnlySet<string>> FindDownAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
-        HashSet<string> Down() => [.. ring.Nodes.Select(member => member.Name).Where(name => live.Find(name) is null)];
+        HashSet<string> Down() => [.. snapshot.Members.Select(member => member.Name).Where(name => live.Find(name) is null)];
         if (Down().Count > 0)
             await live.RefreshAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Down();

@@ -15,18 +15,20 @@ internal static partial class KeyspaceRules
     public static Failure? Check(KeyspaceDescriptor keyspace) =>
         Problem(keyspace) is { } problem ? Failure.NotApplied(ErrorCode.InvalidRequest, problem)
         : FamilyProblem(keyspace) is { } unsupported ? Failure.NotApplied(ErrorCode.UnsupportedForFamily, unsupported)
-        : null;
+        : RegionRules.Check(keyspace);
 
     /// <summary>How many replicas the ranges get. A number that was asked for stays as it is.</summary>
     public static int FactorFor(KeyspaceDescriptor keyspace, int nodes) =>
         keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor ? Math.Min(DefaultReplicationFactor, nodes) : keyspace.ReplicationFactor;
 
-    /// <summary>Whether the existing keyspace has the wanted configuration. Without a wanted replication factor, any matches.</summary>
+    /// <summary>Whether the existing keyspace has the wanted configuration. Without a wanted replication factor or wanted regions, any match.</summary>
+    /// <remarks>The regions of a system keyspace are not compared, because the database changes them by itself.</remarks>
     public static bool SameConfiguration(KeyspaceDescriptor existing, KeyspaceDescriptor wanted) =>
         existing.Family == wanted.Family
         && existing.Partitioning == wanted.Partitioning
         && existing.Partitions == wanted.Partitions
         && (wanted.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor || existing.ReplicationFactor == wanted.ReplicationFactor)
+        && (wanted.Regions is null || wanted.IsSystem || RegionRules.Same(existing.Regions, wanted.Regions))
         && existing.Retention == wanted.Retention
         && existing.Conflict == wanted.Conflict
         && existing.Sloppy == wanted.Sloppy

@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
 /// Splits ranges that are led here when they are too large, or too busy for too long. A busy one is split in the middle of its requests, unless most of
-/// them are for one key: that key would be as busy as before.
+/// them are for one key: that key would be as busy as before. A range that lies under several rules is split where they meet.
 /// </summary>
 internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache meta, RangeSplits splits, TimeProvider time, ILogger<DueSplits> logger) : BackgroundLoop
 {
@@ -21,6 +21,9 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
 
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
+
+    /// <summary>An operation waits for a split at a prefix.</summary>
+    private static readonly TimeSpan PauseBeforeCut = TimeSpan.FromSeconds(3);
 
     // The process may have several nodes. Its processor time is shared out by their requests.
     private static readonly ConcurrentDictionary<string, double> RequestsPerSecond = new(StringComparer.Ordinal);
@@ -56,6 +59,12 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
         var total = RequestsPerSecond.Values.Sum();
         foreach (var (leader, rate) in rates)
         {
+            if (FindCut(leader) is { } cut)
+            {
+                await SplitAsync(leader, cut, "under several rules", PauseBeforeCut, stopping);
+                continue;
+            }
+
             var isBusy = node.SplitAboveCores > 0 && total > 0 && cores * rate / total > node.SplitAboveCores;
             if (!isBusy)
                 _busySince.Remove(leader.Range);
@@ -74,9 +83,18 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
         }
     }
 
-    private async Task SplitAsync(RangeLeader leader, byte[]? key, string why, CancellationToken stopping)
+    /// <summary>The middle one of the keys at which rules meet inside a range, so that both parts go on at once. Null while the range cannot be split.</summary>
+    private byte[]? FindCut(RangeLeader leader) =>
+        meta.Current is { } snapshot && snapshot.FindRange(leader.Range) is { } range && snapshot.FindActive(range.Keyspace)?.CutsInside(range) is [_, ..] cuts
+        && snapshot.FindSplit(range.Id) is null && snapshot.FindSplitInto(range.Id) is null && snapshot.FindMove(range.Id) is not { IsReached: false }
+            ? cuts[cuts.Length / 2]
+            : null;
+
+    private Task SplitAsync(RangeLeader leader, byte[]? key, string why, CancellationToken stopping) => SplitAsync(leader, key, why, PauseAfterFailure, stopping);
+
+    private async Task SplitAsync(RangeLeader leader, byte[]? key, string why, TimeSpan pause, CancellationToken stopping)
     {
-        if (_failed.TryGetValue(leader.Range, out var failed) && time.GetElapsedTime(failed) < PauseAfterFailure)
+        if (_failed.TryGetValue(leader.Range, out var failed) && time.GetElapsedTime(failed) < pause)
             return;
         if (meta.Current is not { } snapshot || snapshot.FindRange(leader.Range) is not { } range || snapshot.FindActive(range.Keyspace) is not { Keyspace.IsSystem: false })
             return;

@@ -62,7 +62,7 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
         string[] names = [.. voters.Select(voter => voter.Node)];
         if (names.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target))
             return stopping => RecordAsync(leader, sent: 0, stopping);
-        if (VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver) is not { } wanted || Volatile.Read(ref _moving) >= MaxMovesAtOnce)
+        if (VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf) is not { } wanted || Volatile.Read(ref _moving) >= MaxMovesAtOnce)
             return null;
 
         bool CanTakeOver(string name) => live.CanLead(name) && leader.IsCaughtUp(Array.Find(voters, voter => voter.Node == name)!.Id);

@@ -9,11 +9,13 @@ namespace GrainDb.Grains.Meta;
 internal sealed class KeyspaceMap : IKeyspaceRoutes
 {
     private readonly RangeDescriptor[] _ranges;
+    private readonly byte[][] _cuts;
 
     public KeyspaceMap(KeyspaceRow row, IEnumerable<RangeDescriptor> ranges)
     {
         Keyspace = row.Keyspace;
         State = row.State;
+        _cuts = RuleCuts.Of(Keyspace.Regions);
         _ranges = [.. ranges];
         Array.Sort(_ranges, (left, right) => left.Start.AsSpan().SequenceCompareTo(right.Start));
     }
@@ -29,6 +31,9 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     public IReadOnlyList<RangeDescriptor> Ranges => _ranges;
 
     public ReadOnlyMemory<byte> RoutingKeyOf(ReadOnlyMemory<byte> key) => RoutingKey.Of(Keyspace.Partitioning, key);
+
+    /// <summary>The keys at which a range is still to be split, because its rules are new. Empty if it lies under one rule.</summary>
+    public byte[][] CutsInside(RangeDescriptor range) => RuleCuts.Inside(_cuts, range.Start, range.End);
 
     /// <summary>The range whose interval holds the routing key.</summary>
     public RangeDescriptor Find(ReadOnlySpan<byte> routingKey) => _ranges[IndexOf(routingKey)];

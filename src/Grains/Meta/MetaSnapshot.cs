@@ -44,7 +44,7 @@ internal sealed class MetaSnapshot
         _splitsByNew = rows.Splits.ToFrozenDictionary(split => split.New.Id);
         DeletedMoves = [.. rows.Moves.Select(move => move.Range).Where(range => !_ranges.ContainsKey(range))];
         Rings = nodes
-            .Where(node => node.State == NodeState.Active)
+            .Where(node => node is { State: NodeState.Active, IsWitness: false })
             .GroupBy(node => node.Region)
             .ToFrozenDictionary(
                 region => region.Key,
@@ -163,9 +163,19 @@ internal sealed class MetaSnapshot
     /// <summary>The region of a node; null if there is no such node.</summary>
     public string? RegionOf(string node) => FindNode(node)?.Region;
 
-    /// <summary>Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. Null if that is not known.</summary>
-    public HomeRule? RuleOf(RangeDescriptor range) =>
-        FindKeyspace(range.Keyspace)?.Keyspace.Regions?.RuleFor(range.Start) ?? (RegionOf(range.Replicas[0].Node) is { } region ? new HomeRule("", region) : null);
+    /// <summary>
+    /// Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. A range that is still to be split at a new prefix stays as it
+    /// is, with the readers that it has. Null if its region is not known.
+    /// </summary>
+    public HomeRule? RuleOf(RangeDescriptor range)
+    {
+        var map = FindKeyspace(range.Keyspace);
+        var isUncut = map is not null && map.CutsInside(range).Length > 0;
+        if (!isUncut && map?.Keyspace.Regions?.RuleFor(range.Start) is { } rule)
+            return rule;
+        string[] readers = isUncut ? [.. (range.Readers ?? []).Select(reader => RegionOf(reader.Node)).OfType<string>()] : [];
+        return RegionOf(range.Replicas[0].Node) is { } region ? new HomeRule("", region) { Readers = readers } : null;
+    }
 
     /// <summary>Nodes that count as lost.</summary>
     public FrozenSet<string> Lost { get; }

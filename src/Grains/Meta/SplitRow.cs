@@ -20,10 +20,12 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     /// <summary>The new range takes the part of the old one that begins at a key, with a replica beside each of its voters.</summary>
     public static SplitRow Plan(MetaSnapshot snapshot, RangeDescriptor range, byte[] key, ReplicaDescriptor[] voters, Epoch epoch)
     {
-        // Its leader is the node that leads least of this keyspace: the ranges of other keyspaces may be idle.
+        // Its leader is the node of its home that leads least of this keyspace: the ranges of other keyspaces may be idle.
         double Leads(string name, IEnumerable<RangeDescriptor> ranges) => ranges.Count(other => other.Replicas[0].Node == name) / (snapshot.FindNode(name)?.Weight ?? 1);
+        var home = snapshot.RegionOf(range.Replicas[0].Node);
         var replicas = voters
-            .OrderBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
+            .OrderBy(voter => snapshot.RegionOf(voter.Node) != home)
+            .ThenBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
             .ThenBy(voter => Leads(voter.Node, snapshot.Ranges))
             .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
         return new SplitRow(range.Id, new RangeDescriptor(new RangeId(snapshot.Catalog.NextRangeId), range.Keyspace, key, range.End, Generation: 1, [.. replicas]), epoch.Value);

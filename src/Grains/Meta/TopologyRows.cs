@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -67,6 +69,19 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
 
     /// <summary>Whether it is done when its node is empty, whichever operation moves the ranges.</summary>
     public bool Empties => Kind is OperationKind.Drain or OperationKind.Decommission;
+
+    /// <summary>The keyspace whose rules it carries out; null for all.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Keyspace { get; init; }
+
+    /// <summary>Whether it is done when the ranges are where their rules say, whichever operation moves them. No other operation ends it.</summary>
+    public bool FollowsRules => Kind is OperationKind.Regions or OperationKind.Failover;
+
+    /// <summary>The id of the operation that carries out the regions which a keyspace got with its present generation.</summary>
+    public static string IdOfRegions(KeyspaceDescriptor keyspace) => FormattableString.Invariant($"regions-{keyspace.Name}-{keyspace.Generation}");
+
+    /// <summary>Whether it runs and carries out the rules of a keyspace.</summary>
+    public bool Covers(string keyspace) => FollowsRules && State == OperationState.Running && (Keyspace is null || Keyspace == keyspace);
 
     /// <summary>Deletes the rows of the oldest operations that have ended.</summary>
     public static IEnumerable<MetaChange> ForgetOld(MetaSnapshot snapshot) => snapshot.Operations

@@ -47,7 +47,7 @@ internal sealed class ClusterView(
         // In hash keyspaces every key has its own position on the ring. Otherwise a key has the position of its range.
         var place = map.Keyspace.Partitioning == KeyspacePartitioning.Hash ? routingKey.ToArray() : range.Start;
         var token = RingRange.TokenOf(keyspace, map.Keyspace.Partitioning, place);
-        var walk = snapshot.Rings.GetValueOrDefault(node.Region)?.GetNodes(token, replicas) ?? [];
+        var walk = snapshot.Rings.GetValueOrDefault(snapshot.RegionOf(range.Replicas[0].Node) ?? node.Region)?.GetNodes(token, replicas) ?? [];
         var family = map.Keyspace.Family;
         var leader = family == KeyspaceFamily.Strong ? RangeStatusBuilder.Build(range, family, await CollectReportsAsync(range.Nodes, cancellationToken)).Leader : null;
         return new KeyLocationView(keyspace, token.ToString("x16"), range.Id.Value, [.. range.Nodes], walk, leader);
@@ -126,6 +126,8 @@ internal sealed class ClusterView(
                 throw Failed(ErrorCode.UnsupportedForFamily, $"range {range} belongs to an eventual keyspace, which has no leaders");
             if (descriptor.On(target) is not { } wanted)
                 throw Failed(ErrorCode.InvalidRequest, $"node '{target}' has no replica of range {range}; choose one of {string.Join(", ", descriptor.Nodes)}");
+            if (snapshot.FindKeyspace(descriptor.Keyspace)?.Keyspace.Regions is not null && snapshot.RuleOf(descriptor) is { } rule && snapshot.RegionOf(target) != rule.Home)
+                throw Failed(ErrorCode.InvalidRequest, $"range {range} is at home in region {rule.Home}, and node '{target}' is not there; change the home instead");
             if (live.Find(target) is null)
                 throw Failed(ErrorCode.Unavailable, $"node {target} is down");
 

@@ -24,6 +24,7 @@ internal sealed class Balancer(
     LostNodes lost,
     RangeSizes sizes,
     PartitionMoves partitions,
+    RuleMoves rules,
     StrayReplicas strays,
     IGrainFactory grains,
     TimeProvider time,
@@ -80,6 +81,7 @@ internal sealed class Balancer(
 
         if (!snapshot.MayMove)
             return;
+        await rules.GoOnAsync(stopping);
         await partitions.GoOnAsync(stopping);
         if (!await TryEndAsync(meta.Current!, stopping) && !await TryRemoveNodeAsync(meta.Current!, stopping))
             await BeginAsync(stopping);
@@ -182,13 +184,14 @@ internal sealed class Balancer(
             snapshot, snapshot.Catalog, empty.Select(row => MetaChange.Put(MetaRows.NodeKey(row.Name), row with { State = NodeState.Removed })), stopping);
     }
 
-    /// <summary>Only a leader moves a strong range, and deletes what it left behind; an idle range has none. Goes round, so that ranges that cannot be led do not keep the others waiting.</summary>
+    /// <summary>Only a leader moves or splits a strong range, and deletes what it left; an idle range has none. Goes round, so that ranges that cannot be led do not keep the others waiting.</summary>
     private void WakeIdle(MetaSnapshot snapshot)
     {
         var waiting = snapshot.Moves
             .Where(move => (!move.IsReached || (move.Leaving ?? []).Any(replica => live.Find(replica.Node) is not null || snapshot.FindNode(replica.Node) is null or { State: NodeState.Removed }))
                 && snapshot.FindRange(move.Range) is { } range && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong })
             .Select(move => move.Range.Value)
+            .Union(RuleProgress.FindUncut(snapshot).Select(range => range.Id.Value))
             .OrderBy(range => range <= _lastWoken)
             .ThenBy(range => range)
             .Take(MaxWoken)

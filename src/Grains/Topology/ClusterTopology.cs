@@ -79,6 +79,8 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
                 return null;
             if (found.State != OperationState.Running)
                 return View(snapshot, found);
+            if (found.FollowsRules)
+                throw Failed(ErrorCode.InvalidRequest, $"operation {id} carries out the regions of keyspaces and cannot be cancelled; change the regions back instead");
             bool StaysNow(NodeRow row) => found.Empties && row.Name == found.Node && row.State == NodeState.Draining;
             var nodes = snapshot.Nodes.Select(row => StaysNow(row) ? row with { State = NodeState.Active, IsLeaving = false } : row).ToList();
             var rest = new OperationRow(Guid.NewGuid().ToString("N"), OperationKind.Repair, Node: null, time.GetUtcNow());

@@ -13,11 +13,11 @@ internal static class OperationRows
     private const int MaxMovesShown = 100;
 
     /// <summary>Ranges that begin to move at once, since all are written together. The operation goes on with the others when these have arrived.</summary>
-    private const int MaxRanges = 2000;
+    public const int MaxRanges = 2000;
 
     /// <summary>
-    /// The rows with which an operation begins. It takes over the ranges of those that run. These end, but for the ones that empty a node. Where only the order of a range's
-    /// nodes changes, its leader follows it without a move.
+    /// The rows with which an operation begins. It takes over the ranges of those that run. These end, but for the ones that empty a node or follow rules. Where only
+    /// the order of a range's nodes changes, its leader follows it without a move.
     /// </summary>
     /// <param name="snapshot">What is.</param>
     /// <param name="nodes">The nodes as they will be.</param>
@@ -29,7 +29,8 @@ internal static class OperationRows
         var basis = snapshot.KeyspaceRows.Any(row => row.State == KeyspaceState.Creating) ? "" : PlacementPlanner.BasisOf(nodes, snapshot.Lost);
         var balancer = new BalancerRow(basis, snapshot.Balancer?.IsOff ?? false) { Lost = [.. snapshot.Lost], IsPartial = plan.Ranges.Count > MaxRanges };
         yield return MetaChange.Put(MetaRows.BalancerKey, balancer);
-        foreach (var running in snapshot.Operations.Where(running => running.State == OperationState.Running && running.Id != operation.Id && !(running.Empties && StillEmpties(nodes, running))))
+        var others = snapshot.Operations.Where(running => running is { State: OperationState.Running, FollowsRules: false } && running.Id != operation.Id);
+        foreach (var running in others.Where(running => !(running.Empties && StillEmpties(nodes, running))))
             yield return End(snapshot, running, OperationState.Cancelled, operation.StartedAt);
         foreach (var old in OperationRow.ForgetOld(snapshot))
             yield return old;
@@ -40,11 +41,21 @@ internal static class OperationRows
             yield return MetaChange.Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, KeyspaceState.Active));
         foreach (var planned in ranges)
         {
-            if (planned.Moves || snapshot.FindMove(planned.Range.Id) is { IsReached: false })
-                yield return MetaChange.Put(MetaRows.MoveKey(planned.Range.Id), MoveOf(snapshot, planned, operation.Id));
-            if (snapshot.FindKeyspace(planned.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong } && WithOrder(planned.Range, planned.Target) is var ordered && ordered != planned.Range)
-                yield return MetaChange.Put(MetaRows.RangeKey(ordered.Id), ordered);
+            var owner = snapshot.FindMove(planned.Range.Id) is { IsReached: false } move
+                ? snapshot.Operations.FirstOrDefault(other => other.Id == move.Operation && other.Covers(planned.Range.Keyspace))
+                : null;
+            foreach (var row in RowsOf(snapshot, planned, (owner ?? operation).Id))
+                yield return row;
         }
+    }
+
+    /// <summary>The rows that send a range to its target: its move, and the new order of its replicas.</summary>
+    public static IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, PlannedRange planned, string operation)
+    {
+        if (planned.Moves || snapshot.FindMove(planned.Range.Id) is { IsReached: false })
+            yield return MetaChange.Put(MetaRows.MoveKey(planned.Range.Id), MoveOf(snapshot, planned, operation));
+        if (snapshot.FindKeyspace(planned.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong } && WithOrder(planned.Range, planned.Target) is var ordered && ordered != planned.Range)
+            yield return MetaChange.Put(MetaRows.RangeKey(ordered.Id), ordered);
     }
 
     /// <summary>
@@ -53,7 +64,7 @@ internal static class OperationRows
     /// </summary>
     public static OperationRow? FindUnfinished(MetaSnapshot snapshot) =>
         snapshot.Balancer is { } balancer && (balancer.Basis.Length == 0 || (balancer.IsPartial && balancer.Basis == PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost)))
-            ? snapshot.Operations.FirstOrDefault(operation => operation is { State: OperationState.Running, Empties: false })
+            ? snapshot.Operations.FirstOrDefault(operation => operation is { State: OperationState.Running, Empties: false, FollowsRules: false })
             : null;
 
     /// <summary>Whether an operation spreads the ranges by weight. While balancing is off, only those do that somebody asked for.</summary>
@@ -80,6 +91,7 @@ internal static class OperationRows
     {
         OperationKind.Decommission => snapshot.FindNode(operation.Node!) is null or { State: NodeState.Removed },
         OperationKind.Drain => !Holds(snapshot, operation.Node!),
+        OperationKind.Regions or OperationKind.Failover => RuleProgress.IsDone(snapshot, operation),
         _ => snapshot.Balancer is not { IsPartial: true } && snapshot.Moves.All(move => move.Operation != operation.Id || move.IsReached),
     };
 

@@ -32,7 +32,7 @@ internal sealed record PlannedRange(RangeDescriptor Range, string[] Target, Rang
 
 /// <summary>What should become of the ranges.</summary>
 /// <param name="Ranges">Those that should change.</param>
-/// <param name="Raised">Keyspaces that get more replicas, since there are enough nodes for them now.</param>
+/// <param name="Raised">Keyspaces that change with the nodes: they get more replicas, or the meta range gets other regions.</param>
 internal sealed record PlacementPlan(IReadOnlyList<PlannedRange> Ranges, IReadOnlyList<KeyspaceDescriptor> Raised)
 {
     /// <summary>The same for equal plans, and in all likelihood for no others.</summary>
@@ -76,41 +76,65 @@ internal static class PlacementPlanner
     public static PlacementPlan PlanAfterSplits(MetaSnapshot snapshot, IReadOnlyCollection<string> keyspaces, Func<RangeId, RangeSize> sizeOf) =>
         Plan(snapshot, snapshot.Nodes, name => keyspaces.Contains(name) ? Spreading.Leaders : Spreading.None, sizeOf);
 
+    /// <summary>The ranges that neither are in the regions of their rules nor move there. Which nodes they have within a region does not count.</summary>
+    public static List<PlannedRange> PlanRules(MetaSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
+    {
+        var rings = RegionRings.Of(snapshot);
+        var planned = new List<PlannedRange>();
+        foreach (var map in RuleProgress.WithRegions(snapshot))
+        {
+            var ruled = map.Ranges.Select(range => Ruled(snapshot, map, range, snapshot.FindMove(range.Id) is { IsReached: false } move ? move.Target : range.Nodes)).ToList();
+            var targets = PlaceByRules(snapshot, rings, map.Keyspace, ruled);
+            planned.AddRange(map.Ranges
+                .Select((range, index) => new PlannedRange(range, targets[index], sizeOf(range.Id)))
+                .Where((range, index) => !IsInRegions(rings, map.Keyspace, ruled[index].Range.Replicas, range.Target)));
+        }
+
+        return planned;
+    }
+
+    /// <summary>The nodes of ranges whose rules may be new. Replicas in the right regions stay, as far as an even spread of the leaders allows.</summary>
+    public static string[][] PlaceByRules(MetaSnapshot snapshot, RegionRings rings, KeyspaceDescriptor keyspace, IReadOnlyList<RuledRange> ranges)
+    {
+        var spreading = keyspace.Name == SystemKeyspaces.Meta || snapshot.Balancer is { IsOff: true } ? Spreading.None : Spreading.Leaders;
+        return [.. RegionPlacement.Place(rings, keyspace, ranges, ChoiceOf(spreading)).Select(target => target.Join())];
+    }
+
+    /// <summary>Whether nodes have as many replicas in each region as a target, and a strong range its preferred leader in the same one.</summary>
+    public static bool IsInRegions(RegionRings rings, KeyspaceDescriptor keyspace, IReadOnlyList<string> nodes, string[] target) =>
+        nodes.Select(rings.RegionOf).Order(StringComparer.Ordinal).SequenceEqual(target.Select(rings.RegionOf).Order(StringComparer.Ordinal), StringComparer.Ordinal)
+        && (keyspace.Family == KeyspaceFamily.Eventual || rings.RegionOf(nodes[0]) == rings.RegionOf(target[0]));
+
     private static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, Func<string, Spreading> spreadingOf, Func<RangeId, RangeSize> sizeOf)
     {
-        var rings = nodes.Where(node => TakesRanges(node, snapshot.Lost)).GroupBy(node => node.Region, StringComparer.Ordinal).ToDictionary(
-            region => region.Key,
-            region => new HashRing(snapshot.Catalog.RingVersion, region.Select(node => new RingNode(node.Name, node.Weight))),
-            StringComparer.Ordinal);
-        var ranges = new List<(HashRing Ring, PlannedRange Planned, bool Spreads)>();
+        var rings = new RegionRings(snapshot, nodes, snapshot.Lost);
+        var ranges = new List<(RangeDescriptor Range, RangeTarget Target, bool Spreads)>();
         var raised = new List<KeyspaceDescriptor>();
         foreach (var row in snapshot.KeyspaceRows.Where(row => row.State == KeyspaceState.Active).OrderBy(row => row.Keyspace.Name, StringComparer.Ordinal))
         {
-            if (snapshot.FindKeyspace(row.Keyspace.Name) is not { Ranges: [var first, ..] } map
-                || snapshot.FindNode(first.Replicas[0].Node)?.Region is not { } region || rings.GetValueOrDefault(region) is not { } ring)
-            {
+            if (snapshot.FindKeyspace(row.Keyspace.Name) is not { } map || RegionRules.RegionOf(snapshot, map) is not { } region)
                 continue;
-            }
-
-            var keyspace = WithEnoughReplicas(row.Keyspace, ring.Nodes.Count);
+            var isMeta = row.Keyspace.Name == SystemKeyspaces.Meta;
+            var keyspace = WithEnoughReplicas(isMeta ? SystemRegions.OfMeta(snapshot, map, rings) : row.Keyspace, rings, region);
             if (keyspace != row.Keyspace)
                 raised.Add(keyspace);
 
             // The few replicas of the meta range are the way to everything else: they move only when they must.
-            var spreading = keyspace.Name == SystemKeyspaces.Meta ? Spreading.None : spreadingOf(keyspace.Name);
-            ranges.AddRange(Place(snapshot, keyspace, map, ring, spreading, sizeOf).Select(planned => (ring, planned, spreading != Spreading.None)));
+            var spreading = isMeta ? Spreading.None : spreadingOf(keyspace.Name);
+            ranges.AddRange(Place(snapshot, rings, keyspace, map, spreading).Select(placed => (placed.Range, placed.Target, spreading != Spreading.None)));
         }
 
-        foreach (var region in ranges.Where(range => range.Spreads).GroupBy(range => range.Ring, range => range.Planned))
-            EvenFollowers(region.Key, region);
-        return new PlacementPlan([.. ranges.Select(range => range.Planned).Where(planned => HasWork(snapshot, planned))], raised);
+        foreach (var region in ranges.Where(range => range.Spreads).SelectMany(range => range.Target.Parts, (range, part) => (part.Ring, range.Range, part.Nodes)).GroupBy(part => part.Ring))
+            EvenFollowers(region.Key, region.Select(part => (part.Range, part.Nodes)));
+        var planned = ranges.Select(range => new PlannedRange(range.Range, range.Target.Join(), sizeOf(range.Range.Id)));
+        return new PlacementPlan([.. planned.Where(range => HasWork(snapshot, range))], raised);
     }
 
     /// <summary>
     /// Each keyspace is evened by itself first, because one of them may have nearly all bytes. What is uneven after that comes from keyspaces with few ranges, so
     /// these make up for it, where that moves no more data.
     /// </summary>
-    private static void EvenFollowers(HashRing ring, IEnumerable<PlannedRange> ranges)
+    private static void EvenFollowers(HashRing ring, IEnumerable<(RangeDescriptor Range, string[] Target)> ranges)
     {
         var keyspaces = ranges.GroupBy(planned => planned.Range.Keyspace, planned => ((IReadOnlyCollection<string>)[.. planned.Range.Nodes], planned.Target)).ToList();
         foreach (var keyspace in keyspaces)
@@ -126,42 +150,59 @@ internal static class PlacementPlanner
 
     /// <summary>How many replicas a keyspace should have.</summary>
     /// <param name="keyspace">The keyspace as it is.</param>
-    /// <param name="nodes">Nodes that take ranges.</param>
+    /// <param name="rings">The nodes that take ranges.</param>
+    /// <param name="region">Its region, if it names none.</param>
     /// <remarks>Two replicas of a strong range are worse than one: either node's death stops it. So it goes from one to three.</remarks>
-    private static KeyspaceDescriptor WithEnoughReplicas(KeyspaceDescriptor keyspace, int nodes) =>
-        (keyspace.HasDefaultReplicationFactor || keyspace.IsSystem) && keyspace.ReplicationFactor < KeyspaceRules.DefaultReplicationFactor && nodes >= KeyspaceRules.DefaultReplicationFactor
-            ? keyspace with { ReplicationFactor = KeyspaceRules.DefaultReplicationFactor, Generation = keyspace.Generation + 1 }
-            : keyspace;
+    private static KeyspaceDescriptor WithEnoughReplicas(KeyspaceDescriptor keyspace, RegionRings rings, string region)
+    {
+        const int Enough = KeyspaceRules.DefaultReplicationFactor;
+        if (!(keyspace.HasDefaultReplicationFactor || keyspace.IsSystem) || keyspace.ReplicationFactor >= Enough)
+            return keyspace;
+        bool HasRoom(string name) => rings.RingOf(name).Nodes.Count >= Enough;
+        var hasRoom = keyspace.Regions is not { } regions ? HasRoom(region)
+            : keyspace.Family == KeyspaceFamily.Eventual ? regions.Copies.All(HasRoom)
+            : RegionRules.AllRules(regions).Any(rule => HasRoom(rule.Home));
+        return hasRoom ? keyspace with { ReplicationFactor = Enough, Generation = keyspace.Generation + 1 } : keyspace;
+    }
 
-    private static IEnumerable<PlannedRange> Place(
-        MetaSnapshot snapshot, KeyspaceDescriptor keyspace, KeyspaceMap map, HashRing ring, Spreading spreading, Func<RangeId, RangeSize> sizeOf)
+    private static IEnumerable<(RangeDescriptor Range, RangeTarget Target)> Place(MetaSnapshot snapshot, RegionRings rings, KeyspaceDescriptor keyspace, KeyspaceMap map, Spreading spreading)
     {
         // A moving partition counts as being on the nodes that it moves to, so that a new plan does not turn it back needlessly. Lost nodes come last: they keep a place only if
         // no other node can take it.
-        var places = map.Ranges.Select(range => new RingRange(
-            range.Id,
-            RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start),
-            [.. (snapshot.FindMove(range.Id)?.Incoming ?? range.Replicas).Select(replica => replica.Node).OrderBy(snapshot.Lost.Contains)])).ToList();
-        var targets = spreading switch
-        {
-            Spreading.All => TargetPlacement.Spread(ring, places, keyspace.ReplicationFactor),
-            Spreading.Leaders => TargetPlacement.SpreadLeaders(ring, places, keyspace.ReplicationFactor),
-            _ => [.. places.Select(place => TargetPlacement.Keep(ring, place, keyspace.ReplicationFactor))],
-        };
-        for (var i = 0; i < map.Ranges.Count; i++)
-        {
-            var (range, target) = (map.Ranges[i], targets[i]);
-            if (!MetaRangeFile.IsFormed(range))
-                continue;
-            yield return new PlannedRange(range, [.. target], sizeOf(range.Id));
-        }
+        var wanted = ReferenceEquals(keyspace.Regions, map.Keyspace.Regions) ? map : new KeyspaceMap(new KeyspaceRow(keyspace, map.State), map.Ranges);
+        var ruled = map.Ranges
+            .Select(range => Ruled(snapshot, wanted, range, (snapshot.FindMove(range.Id)?.Incoming ?? range.Replicas).Select(replica => replica.Node).OrderBy(snapshot.Lost.Contains)))
+            .ToList();
+        return map.Ranges.Zip(RegionPlacement.Place(rings, keyspace, ruled, ChoiceOf(spreading))).Where(placed => MetaRangeFile.IsFormed(placed.First));
     }
 
+    /// <summary>A range with its rule. One that lies under several rules has none, and keeps its home first.</summary>
+    private static RuledRange Ruled(MetaSnapshot snapshot, KeyspaceMap map, RangeDescriptor range, IEnumerable<string> holders)
+    {
+        var keyspace = map.Keyspace;
+        var isUncut = map.CutsInside(range).Length > 0;
+        var home = snapshot.RegionOf(range.Replicas[0].Node);
+        var rule = isUncut ? null : keyspace.Regions?.RuleFor(range.Start) ?? new HomeRule("", RegionRules.RegionOf(snapshot, map) ?? "");
+        string[] nodes = [.. holders.OrderBy(name => isUncut && snapshot.RegionOf(name) != home)];
+        return new RuledRange(new RingRange(range.Id, RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start), nodes), rule)
+        {
+            Readers = [.. (range.Readers ?? []).Select(reader => reader.Node)],
+        };
+    }
+
+    private static RingChoice ChoiceOf(Spreading spreading) => spreading switch
+    {
+        Spreading.All => TargetPlacement.Spread,
+        Spreading.Leaders => TargetPlacement.SpreadLeaders,
+        _ => (ring, ranges, replicas) => [.. ranges.Select(range => TargetPlacement.Keep(ring, range, replicas))],
+    };
+
     /// <summary>Whether a range has fewer or more replicas than its keyspace wants and the nodes could hold: somebody changed the number.</summary>
+    /// <remarks>For keyspaces with regions, <see cref="PlanRules"/> finds that.</remarks>
     public static bool HasWrongNumber(MetaSnapshot snapshot)
     {
-        var nodes = snapshot.Members.Where(node => TakesRanges(node, snapshot.Lost)).CountBy(node => node.Region).ToDictionary(StringComparer.Ordinal);
-        return snapshot.KeyspaceRows.Any(row => row.State == KeyspaceState.Active && row.Keyspace.Name != SystemKeyspaces.Meta
+        var nodes = snapshot.Members.Where(node => TakesRanges(node, snapshot.Lost) && !node.IsWitness).CountBy(node => node.Region).ToDictionary(StringComparer.Ordinal);
+        return snapshot.KeyspaceRows.Any(row => row is { State: KeyspaceState.Active, Keyspace.Regions: null } && row.Keyspace.Name != SystemKeyspaces.Meta
             && snapshot.FindKeyspace(row.Keyspace.Name)!.Ranges.Any(range => IsWrong(range, row.Keyspace.ReplicationFactor)));
 
         bool IsWrong(RangeDescriptor range, int factor) => snapshot.FindMove(range.Id) is not { IsReached: false }

@@ -12,6 +12,7 @@ internal static class TopologyParts
         services.AddSingleton<LostNodes>();
         services.AddSingleton<RangeSizes>();
         services.AddSingleton<PartitionMoves>();
+        services.AddSingleton<RuleMoves>();
         services.AddSingleton<StrayReplicas>();
         services.AddSingleton<IClusterTopology, ClusterTopology>();
         services.AddPart<Balancer>();

@@ -6,7 +6,11 @@ namespace GrainDb.Interfaces.Keyspaces;
 /// <param name="Keyspace">The keyspace after the change; after a removal, as it was before.</param>
 /// <param name="Created">Whether this request created it; false when it existed.</param>
 /// <param name="IsRepeated">Whether the same request took effect earlier, and this is its result.</param>
-public sealed record KeyspaceChange(KeyspaceDescriptor Keyspace, bool Created, bool IsRepeated);
+public sealed record KeyspaceChange(KeyspaceDescriptor Keyspace, bool Created, bool IsRepeated)
+{
+    /// <summary>The id of the operation that carries out a change of regions; null for any other change.</summary>
+    public string? Operation { get; init; }
+}
 
 /// <summary>A change of a keyspace. Everything else is fixed at its creation.</summary>
 /// <param name="Retention">How long old versions stay readable; null to keep it as it is.</param>
@@ -15,6 +19,9 @@ public sealed record KeyspacePatch(TimeSpan? Retention, IsolationLevel? DefaultI
 {
     /// <summary>How many replicas each range gets; null: as many as now. Replicas are added or removed in the background.</summary>
     public int? ReplicationFactor { get; init; }
+
+    /// <summary>The new regions, which replace all rules; null to keep them. Ranges are split and moved in the background.</summary>
+    public KeyspaceRegions? Regions { get; init; }
 }
 
 /// <summary>The keyspaces of the cluster. The meta range stores them. Failures are <see cref="Errors.GrainDbException"/>.</summary>
@@ -35,7 +42,7 @@ public interface IKeyspaceCatalog
     /// <param name="cancellationToken">The caller gave up: it may still be created.</param>
     Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
 
-    /// <summary>Changes retention or default isolation.</summary>
+    /// <summary>Changes retention, default isolation, replication factor or regions.</summary>
     /// <param name="name">The keyspace.</param>
     /// <param name="patch">The change.</param>
     /// <param name="idempotency">Lets a repeated request take effect once; null for none. The catalog fills in its answer.</param>
@@ -72,6 +79,12 @@ public static class KeyspaceLimits
 
     /// <summary>Most replicas of a range.</summary>
     public const int MaxReplicationFactor = 7;
+
+    /// <summary>Most rules by prefix of a keyspace.</summary>
+    public const int MaxRules = 64;
+
+    /// <summary>Longest prefix of a rule, as UTF-8.</summary>
+    public const int MaxPrefixBytes = 64;
 
     /// <summary>Most keyspaces of a cluster.</summary>
     public const int MaxKeyspaces = 10_000;

@@ -43,7 +43,7 @@ public sealed record KeyspaceDescriptor
     [Id(2)]
     public KeyspacePartitioning Partitioning { get; init; }
 
-    /// <summary>Number of ranges at creation.</summary>
+    /// <summary>Number of ranges that its creation asked for. Rules by prefix add more.</summary>
     [Id(3)]
     public int Partitions { get; init; } = 1;
 

@@ -51,6 +51,10 @@ public sealed record KeyspaceRegions
     [Id(4)]
     public IReadOnlyList<string> Copies { get; init; } = [];
 
+    /// <summary>Of a system keyspace: whether an operator chose its regions. Otherwise the database gives it a reader in every other region.</summary>
+    [Id(5)]
+    public bool IsPinned { get; init; }
+
     /// <summary>Returns the rule of a key; null in an eventual keyspace.</summary>
     public HomeRule? RuleFor(ReadOnlySpan<byte> key)
     {

@@ -29,6 +29,12 @@ public enum OperationKind : byte
 
     /// <summary>A range was split. The operation is shown when that is done.</summary>
     Split,
+
+    /// <summary>Ranges go to the regions that the rules of their keyspaces name.</summary>
+    Regions,
+
+    /// <summary>Another region becomes the home of what was at home in a region.</summary>
+    Failover,
 }
 
 /// <summary>How far an operation, or one of its moves, has come.</summary>

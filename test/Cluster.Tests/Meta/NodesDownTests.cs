@@ -83,7 +83,7 @@ public sealed class NodesDownTests : IAsyncLifetime
         {
             var snapshot = await meta.RefreshAsync(Cancellation);
             var ranges = KeyspacePlacement.Place(
-                snapshot.Rings.Values.Single(), keyspace, KeyspacePlacement.Starts(keyspace), snapshot.Catalog.NextRangeId, new HashSet<string> { "Silo_0", "Silo_1" });
+                snapshot, keyspace, snapshot.Rings.Keys.Single(), KeyspacePlacement.Starts(keyspace), new HashSet<string> { "Silo_0", "Silo_1" });
             isBegun = await meta.TryChangeAsync(
                 snapshot,
                 snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length },

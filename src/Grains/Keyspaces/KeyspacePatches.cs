@@ -1,0 +1,49 @@
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
+
+namespace GrainDb.Grains.Keyspaces;
+
+/// <summary>What a change makes of a keyspace, for its plan and for the change itself. Pure.</summary>
+internal static class KeyspacePatches
+{
+    /// <summary>Returns the keyspace after the change, with its next generation.</summary>
+    /// <exception cref="GrainDbException">There is no such keyspace, or it cannot be changed so.</exception>
+    public static KeyspaceDescriptor Apply(MetaSnapshot snapshot, string name, KeyspacePatch patch)
+    {
+        var map = snapshot.FindActive(name) ?? throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
+        var existing = map.Keyspace;
+        if (existing.IsSystem && (name == SystemKeyspaces.Meta || patch is not { Regions: not null, Retention: null, DefaultIsolation: null, ReplicationFactor: null }))
+            throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system");
+        var changed = existing with
+        {
+            Retention = patch.Retention ?? existing.Retention,
+            DefaultIsolation = patch.DefaultIsolation ?? existing.DefaultIsolation,
+            ReplicationFactor = patch.ReplicationFactor ?? existing.ReplicationFactor,
+            HasDefaultReplicationFactor = patch.ReplicationFactor is null && existing.HasDefaultReplicationFactor,
+            Regions = patch.Regions is { } regions ? regions with { IsPinned = existing.IsSystem } : existing.Regions,
+            Generation = existing.Generation + 1,
+        };
+        if ((existing.IsSystem ? RegionRules.Check(changed) : KeyspaceRules.Check(changed)) is { } invalid)
+            throw new GrainDbException(invalid);
+        if (changed.Regions is not null && (patch.Regions is not null || patch.ReplicationFactor is not null))
+            changed = Fit(snapshot, changed);
+        else if (patch.ReplicationFactor is { } factor && RegionRules.RegionOf(snapshot, map) is { } region && snapshot.Rings.GetValueOrDefault(region)?.Nodes.Count is var nodes && factor > nodes)
+            throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {region} has {nodes} active nodes, and each replica needs one of its own");
+        return changed.Family == KeyspaceFamily.Eventual && changed.ReplicationFactor < existing.ReplicationFactor
+            ? throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {changed.ReplicationFactor}: an eventual keyspace cannot have fewer replicas than now, {existing.ReplicationFactor}")
+            : changed;
+    }
+
+    /// <summary>Checks the new regions of a keyspace against the database. A strong keyspace that asked for no replication factor gets the default of these regions.</summary>
+    /// <exception cref="GrainDbException">The regions cannot hold the keyspace.</exception>
+    public static KeyspaceDescriptor Fit(MetaSnapshot snapshot, KeyspaceDescriptor keyspace)
+    {
+        var isFree = keyspace.Family == KeyspaceFamily.Strong && (keyspace.HasDefaultReplicationFactor || keyspace.IsSystem);
+        if (RegionRules.CheckIn(snapshot, isFree ? keyspace with { ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor } : keyspace) is { } unfit)
+            throw new GrainDbException(unfit);
+        return isFree ? keyspace with { ReplicationFactor = RegionRules.DefaultFactor(RegionRings.Of(snapshot), keyspace.Regions!) } : keyspace;
+    }
+
+    private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
+}
