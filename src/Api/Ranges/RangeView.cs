@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.ComponentModel;
 using System.Text;
+using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using GrainDb.Api.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -33,6 +34,18 @@ public sealed record ConfigurationView
         Voters = VoterView.Of(configuration.Voters),
         Outgoing = VoterView.Of(configuration.Outgoing),
     };
+}
+
+/// <summary>A transaction that keeps keys of a range locked until its anchor answers.</summary>
+/// <param name="Id">The transaction.</param>
+/// <param name="AgeMs">Milliseconds since it was prepared.</param>
+/// <param name="Anchor">The range that decides it.</param>
+/// <param name="AnchorRegion">The home of that range.</param>
+/// <param name="AnchorReachable">False if the anchor needs a region of which no node answers.</param>
+public sealed record UndecidedView(string Id, long AgeMs, long Anchor, string? AnchorRegion, bool AnchorReachable)
+{
+    internal static UndecidedView Of(UndecidedTransaction transaction) =>
+        new(transaction.Id.ToString(), (long)transaction.Age.TotalMilliseconds, transaction.Anchor.Value, transaction.AnchorRegion, transaction.IsAnchorReachable);
 }
 
 /// <summary>One range.</summary>
@@ -81,6 +94,10 @@ public sealed record RangeView
     [Description("The part of the range's requests that the hot key has, as sampled: 0 to 1.")]
     public double? HotKeyShare { get; init; }
 
+    [Description("The 20 oldest transactions that have been prepared for more than a second. Absent if there are none.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<UndecidedView>? Undecided { get; init; }
+
     [Description("No snapshot below this timestamp is readable.")]
     public required string? GcThreshold { get; init; }
 
@@ -110,6 +127,7 @@ public sealed record RangeView
             HotKey = TextOf(status.HotKey),
             HotKey64 = Base64Of(status.HotKey),
             HotKeyShare = status.HotKey is null ? null : Math.Round(status.HotKeyShare, 2),
+            Undecided = status.Undecided?.Select(UndecidedView.Of).ToList(),
             GcThreshold = status.Family == KeyspaceFamily.Strong ? status.GcThreshold.ToString() : null,
             Configuration = ConfigurationView.Of(status.Configuration),
             Replicas = [.. status.Replicas.Select(replica => status.Family == KeyspaceFamily.Eventual ? ReplicaView.Of(replica) with { Role = null } : ReplicaView.Of(replica))],

@@ -137,6 +137,9 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
     public string? WhyFull => _leadership.WhyFull;
 
+    /// <summary>Returns the oldest transactions that have been prepared for more than a second; null if there are none.</summary>
+    public UndecidedTransaction[]? FindUndecided() => _unfinished.FindUndecided();
+
     /// <summary>Reads a key if that is possible without waiting.</summary>
     /// <returns>Null if the read would have to wait, even for the gate, or would fail. It then has no effect.</returns>
     public ReadResult? TryRead(RangeRead request) => _reader.TryRead(request);

@@ -24,6 +24,9 @@ internal sealed class ResolutionWaiters
 
     public bool IsFull => Count == MaxCount;
 
+    /// <summary>The transactions for which requests wait.</summary>
+    public IEnumerable<TransactionId> Transactions => _waiters.Keys;
+
     /// <summary>Completes when the transaction is resolved or the time is up. Must not be called if <see cref="IsFull"/>.</summary>
     public Task WaitAsync(TransactionId transaction, long now, long until)
     {

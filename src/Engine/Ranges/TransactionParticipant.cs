@@ -299,6 +299,9 @@ internal sealed class TransactionParticipant(
     /// <summary>Applies wait-die: among transactions that hold something, only older ones wait for younger ones. So there are no deadlocks.</summary>
     private Failure? CheckWaitDie(TransactionWork work, long patience)
     {
+        // A conflict would make the client try again at once.
+        if (_conflicts.Obstacles(work).Select(obstacle => unfinished.WhyCutOff(obstacle.Holder)).FirstOrDefault(failure => failure is not null) is { } cutOff)
+            return cutOff;
         if (!leadership.IsOver(patience) && !_conflicts.Obstacles(work).Any(obstacle => obstacle.Holder.Id < work.Transaction))
             return null;
         var keys = _conflicts.Obstacles(work).Select(obstacle => obstacle.Key);
@@ -382,7 +385,7 @@ internal sealed class TransactionParticipant(
         if (!IsSame(holder.Idempotency!))
             return OtherRequest();
         if ((!own.IsNone && holder.Id < own) || leadership.IsOver(patience))
-            return Refused(RangeFailures.TryAgain(ErrorCode.IdempotencyInProgress, "the same request is still being processed"));
+            return Refused(unfinished.WhyCutOff(holder) ?? RangeFailures.TryAgain(ErrorCode.IdempotencyInProgress, "the same request is still being processed"));
         return unfinished.WhyNotWaitFor(holder, patience, out var resolved) is { } inTheWay ? Refused(inTheWay) : new(null, null, null, resolved);
 
         bool IsSame(IdempotencyStamp before) => before.RequestHash == stamp.RequestHash;

@@ -2,6 +2,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Ranges;
@@ -35,6 +36,11 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// <summary>The most commits that are passed to recovery at once. The rest follows with the next check.</summary>
     private const int MaxFinishedAtOnce = 4096;
 
+    /// <summary>The most undecided transactions that a report names, and the age from which it does.</summary>
+    private const int MaxReported = 20;
+
+    private static readonly TimeSpan ReportedFrom = TimeSpan.FromSeconds(1);
+
     private readonly RangeReplica _replica = leadership.Replica;
     private readonly TimeProvider _time = leadership.Options.Time;
 
@@ -49,12 +55,35 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     public Failure? WhyNotWaitFor(PreparedTransaction transaction, long patience, out Task resolved)
     {
         resolved = Task.CompletedTask;
+        if (WhyCutOff(transaction) is { } cutOff)
+            return cutOff;
         if (leadership.IsOver(patience))
             return RangeFailures.TryAgain(ErrorCode.Unavailable, $"transaction {transaction.Id} holds this key and is still undecided; try again");
         if (_waiters.IsFull)
             return RangeFailures.TryAgain(ErrorCode.Overloaded, $"too many requests wait for transactions in range {leadership.Range}");
         resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), patience);
         return null;
+    }
+
+    /// <summary>Returns the refusal of a request that meets a transaction whose anchor is in an unreachable region; null if a decision can arrive.</summary>
+    public Failure? WhyCutOff(PreparedTransaction transaction) => UnreachableRegionOf(transaction) is { } region
+        ? RangeFailures.TryAgain(
+            ErrorCode.RegionUnreachable, $"transaction {transaction.Id} holds this key until range {transaction.Participants[0]} decides it, and no node of region {region} answers")
+        : null;
+
+    /// <summary>See <see cref="RangeLeader.FindUndecided"/>.</summary>
+    public UndecidedTransaction[]? FindUndecided()
+    {
+        lock (_replica.Gate)
+        {
+            if (leadership.Refusal is not null || State.Prepared.Count == 0)
+                return null;
+            var clock = _replica.Clock.Now().ToTime();
+            var old = State.Prepared.ByAge.TakeWhile(prepared => clock - prepared.Prepared.ToTime() > ReportedFrom).Take(MaxReported)
+                .Select(prepared => new UndecidedTransaction(prepared.Id, clock - prepared.Prepared.ToTime(), prepared.Participants[0], UnreachableRegionOf(prepared) is null))
+                .ToArray();
+            return old.Length > 0 ? old : null;
+        }
     }
 
     /// <summary>Returns an attempt that waits for the decision on a prepared transaction. Requires the gate.</summary>
@@ -133,6 +162,8 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
                 return;
             var now = _time.GetTimestamp();
             _waiters.TakeExpired(now, expired);
+            foreach (var cutOff in _waiters.Transactions.Where(id => State.Prepared.Find(id) is { } prepared && UnreachableRegionOf(prepared) is not null).ToList())
+                _waiters.TakeFor(cutOff, expired);
             if (_time.GetElapsedTime(_lookedAtPrepared, now) >= RecoveryInterval)
             {
                 _lookedAtPrepared = now;
@@ -145,6 +176,8 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         Wake(expired);
         Recover(overdue);
     }
+
+    private string? UnreachableRegionOf(PreparedTransaction transaction) => leadership.Options.Recovery.UnreachableRegionOf(transaction.Participants[0]);
 
     private void Recover(IEnumerable<PreparedTransaction> transactions)
     {

@@ -40,6 +40,13 @@ internal sealed record CommitOutcome
         Failure = Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {transaction} was not decided in time; ask for its status") with { Transaction = transaction },
     };
 
+    /// <summary>The anchor may have committed, and its region is unreachable now.</summary>
+    public static CommitOutcome CutOff(TransactionId transaction, Failure why) => new()
+    {
+        Status = TransactionStatus.Unknown,
+        Failure = Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {transaction} may be committed: {why.Detail}; ask for its status") with { Transaction = transaction },
+    };
+
     /// <summary>Returns the client's answer.</summary>
     public CommitResult ToResult() => new() { Failure = Failure, CommitTimestamp = CommitTimestamp, IsRepeated = Repeated is not null };
 }

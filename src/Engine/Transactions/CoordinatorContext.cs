@@ -36,6 +36,18 @@ public sealed record CoordinatorContext
     /// <summary>Whether the leader of a range is on this node. Such a range is the best anchor, because its decision needs no network.</summary>
     public Func<RangeId, bool> IsLedHere { get; init; } = static _ => false;
 
+    /// <summary>How little a cut between regions hurts if a range is the anchor. The highest rank wins, before <see cref="IsLedHere"/>.</summary>
+    public Func<RangeId, int> AnchorRank { get; init; } = static _ => 0;
+
+    /// <summary>Returns the unreachable region without which a range has no majority; null if there is none.</summary>
+    public Func<RangeId, string?> UnreachableRegionOf { get; init; } = static _ => null;
+
+    /// <summary>Puts this node's region into a new id (<see cref="TransactionOrigin"/>).</summary>
+    public Func<TransactionId, TransactionId> WithOrigin { get; init; } = static id => id;
+
+    /// <summary>Whether <see cref="ReadClocks"/> must ask nodes of other regions.</summary>
+    public Func<bool> AreClocksFar { get; init; } = static () => false;
+
     /// <summary>
     /// Reads the clocks of all other nodes. Returns the highest timestamp that one of them knows, zero if there are no others, or null if a node did not
     /// answer.
@@ -64,7 +76,7 @@ public sealed record CoordinatorContext
     public TransactionId NewId() => NewId(Clock.Now());
 
     /// <summary>Returns another id for a transaction that began then.</summary>
-    public TransactionId NewId(Timestamp began) => new(began, Random());
+    public TransactionId NewId(Timestamp began) => WithOrigin(new(began, Random()));
 
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 

@@ -46,8 +46,7 @@ internal sealed class DistributedCommit
     public DistributedCommit(CoordinatorContext context, TransactionId transaction, IReadOnlyList<CommitParticipant> participants)
     {
         (_context, _transaction, _deadline) = (context, transaction, TransactionDeadline.Of(transaction));
-        var writers = participants.Where(participant => participant.Work.Writes.Length > 0).ToList();
-        _anchor = writers.Find(writer => context.IsLedHere(writer.Range)) ?? writers[0];
+        _anchor = participants.Where(participant => participant.Work.Writes.Length > 0).MaxBy(writer => (context.AnchorRank(writer.Range), context.IsLedHere(writer.Range)))!;
         _others = [.. participants.Where(participant => participant != _anchor)];
         _otherRanges = [.. _others.Select(other => other.Range)];
     }
@@ -67,6 +66,8 @@ internal sealed class DistributedCommit
     {
         if (_others.Length == 0)
             return await CommitAsync(Timestamp.Zero, budget);
+        if ((WhyCutOff(_anchor.Range) ?? _otherRanges.Select(WhyCutOff).FirstOrDefault(failure => failure is not null)) is { } cutOff)
+            return CommitOutcome.Aborted(cutOff); // before any range locks a key
         var prepared = await PrepareAllAsync(budget);
         if (prepared.Refused is { } refused)
         {
@@ -92,6 +93,10 @@ internal sealed class DistributedCommit
             }))
             : CommitOutcome.Unknown(_transaction);
     }
+
+    private Failure? WhyCutOff(RangeId range) => _context.UnreachableRegionOf(range) is { } region
+        ? Failure.NotApplied(ErrorCode.RegionUnreachable, $"the transaction needs range {range}, and no node of region {region} answers")
+        : null;
 
     private async Task<CommitOutcome> DecideAsync(Timestamp after, TimeBudget budget) => await FinishAsync(await CommitAsync(after, budget));
 
@@ -130,8 +135,11 @@ internal sealed class DistributedCommit
             {
                 // The anchor logs the abort of this id, so no other range may commit it.
                 refused ??= IsDividedAnew(failure) ? failure with { Conflict = ConflictReason.Aborted } : failure;
-                if (await AbortAsync(isPrepared: false, budget.Left) is { Failure: null } decision)
+                var decision = await AbortAsync(isPrepared: false, budget.Left);
+                if (decision.Failure is null)
                     return ToOutcome(decision, Refusal(_anchor, refused));
+                if (decision.Failure.Code == ErrorCode.RegionUnreachable && failure.Code == ErrorCode.RegionUnreachable)
+                    return mayHaveHappened ? CommitOutcome.CutOff(_transaction, decision.Failure) : CommitOutcome.Aborted(Refusal(_anchor, refused));
             }
 
             if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter())))
@@ -203,14 +211,18 @@ internal sealed class DistributedCommit
 
     /// <summary>
     /// Aborts in all ranges that may have prepared. If one of them does not confirm soon, the anchor logs the abort, so that readers of the remaining intents
-    /// need not wait until these are old.
+    /// need not wait until these are old. The answer does not wait for ranges in unreachable regions.
     /// </summary>
     private async Task AbandonAsync(IReadOnlyList<RangeId> mayHoldIntents)
     {
         if (mayHoldIntents.Count == 0)
             return;
-        var resolving = _context.Resolutions.ResolveAsync(new Resolution(_transaction, Timestamp.Zero), mayHoldIntents);
-        if (await Task.WhenAny(resolving, Task.Delay(AbortTimeout, _context.Time)) != resolving || !await resolving)
+        var abort = new Resolution(_transaction, Timestamp.Zero);
+        RangeId[] cutOff = [.. mayHoldIntents.Where(range => _context.UnreachableRegionOf(range) is not null)];
+        if (cutOff.Length > 0)
+            _ = _context.Resolutions.ResolveAsync(abort, cutOff);
+        var resolving = _context.Resolutions.ResolveAsync(abort, [.. mayHoldIntents.Except(cutOff)]);
+        if (await Task.WhenAny(resolving, Task.Delay(AbortTimeout, _context.Time)) != resolving || !await resolving || cutOff.Length > 0)
             _ = AbortAsync(isPrepared: true, TransactionLimits.PrepareTimeout).AsTask();
     }
 

@@ -28,6 +28,9 @@ public interface ITransactionRecovery
     /// <param name="others">The other participants.</param>
     /// <param name="anchor">The range that decided it.</param>
     void Finish(Resolution resolution, RangeId[] others, RangeId anchor);
+
+    /// <summary>Returns the unreachable region without which an anchor cannot answer; null if there is none. Fast and non-blocking: called with the replica's gate.</summary>
+    string? UnreachableRegionOf(RangeId anchor) => null;
 }
 
 /// <summary>Does nothing. For ranges without transactions.</summary>

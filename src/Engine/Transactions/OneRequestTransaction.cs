@@ -14,6 +14,12 @@ namespace GrainDb.Engine.Transactions;
 /// </summary>
 public sealed class OneRequestTransaction
 {
+    /// <summary>
+    /// A request that only reads makes so many attempts with a snapshot that may move, if settling one would take a round trip to other regions
+    /// (<see cref="PresentSnapshot"/>). Such an attempt asks only the ranges that it reads, but it can conflict.
+    /// </summary>
+    private const int AttemptsWithoutClocks = 3;
+
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(250));
 
     private static readonly Task<ReadResult> NoRead = Task.FromResult(new ReadResult());
@@ -64,7 +70,7 @@ public sealed class OneRequestTransaction
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first attempt, so that it does not lose against
             // others forever.
             var transaction = _context.NewId(began);
-            var result = await AttemptAsync(transaction, budget, cancellationToken);
+            var result = await AttemptAsync(transaction, settles: failed > AttemptsWithoutClocks || !_context.AreClocksFar(), budget, cancellationToken);
             if (result.Failure is not { Code: ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress, Outcome: Outcome.NotApplied })
                 return result;
             if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter()), cancellationToken))
@@ -72,10 +78,11 @@ public sealed class OneRequestTransaction
         }
     }
 
-    private async Task<TransactResult> AttemptAsync(TransactionId id, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<TransactResult> AttemptAsync(TransactionId id, bool settles, TimeBudget budget, CancellationToken cancellationToken)
     {
         var options = new TransactionOptions(_request.Isolation, ReadOnly: _request.Writes.Count == 0, _request.AsOf, TransactionLimits.MaxDuration);
-        options = await PresentSnapshot.NameAsync(_context, options, cancellationToken);
+        if (settles)
+            options = await PresentSnapshot.NameAsync(_context, options, cancellationToken);
         var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options);
         var keys = new SharedReads(transaction, budget, cancellationToken);
         var checks = Task.WhenAll(_request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, mustHold: true))); // first, because later reads of the same key share its result

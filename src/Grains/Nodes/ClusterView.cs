@@ -105,7 +105,7 @@ internal sealed class ClusterView(
         var ranges = snapshot.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace).OrderBy(range => range.Id.Value).ToList();
         var reports = await CollectReportsAsync(ranges.SelectMany(range => range.Nodes).Distinct(), cancellationToken);
         var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
-        var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports) with { HasFewReplicas = few.Contains(range.Keyspace) });
+        var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports).WithAnchorRegions(snapshot) with { HasFewReplicas = few.Contains(range.Keyspace) });
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
     }
 
@@ -113,7 +113,7 @@ internal sealed class ClusterView(
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
         var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
-        return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), await CollectReportsAsync(descriptor.Nodes, cancellationToken));
+        return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), await CollectReportsAsync(descriptor.Nodes, cancellationToken)).WithAnchorRegions(snapshot);
     }
 
     public async Task TransferLeaderAsync(RangeId range, string target, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -31,8 +32,15 @@ internal static class RangeStatusBuilder
             GcThreshold = leader?.GcThreshold ?? default,
             HotKey = leader?.HotKey,
             HotKeyShare = leader?.HotKeyShare ?? 0,
+            Undecided = leader?.Undecided,
         };
     }
+
+    /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
+    public static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) => status with
+    {
+        Undecided = status.Undecided?.Select(each => each with { AnchorRegion = snapshot.FindRange(each.Anchor) is { } anchor ? snapshot.RuleOf(anchor)?.Home : null }).ToArray(),
+    };
 
     public static bool IsUnhealthy(RangeStatus status) => status.Replicas.Any(replica => replica.State is not (ReplicaState.Idle or ReplicaState.Member));
 

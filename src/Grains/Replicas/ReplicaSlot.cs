@@ -58,6 +58,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             Applied = replica.AppliedLsn,
             HotKey = heat is null ? null : leader!.ToUserKey(heat.Hottest).ToArray(),
             HotKeyShare = heat?.Share ?? 0,
+            Undecided = leader?.FindUndecided(),
             Configuration = acceptor.Configuration,
         };
     }

@@ -8,7 +8,7 @@ namespace GrainDb.Grains.Transactions;
 /// <summary>
 /// The clocks of the other nodes. All who ask while a round is under way share the next one: that reads every clock after they asked, and a node has one round at a time on its way.
 /// </summary>
-internal sealed class NodeClocks(NodeOptions node, LiveNodes live, IGrainFactory grains, TimeProvider time)
+internal sealed class NodeClocks(NodeOptions node, LiveNodes live, FarNodes far, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Whoever asks has another way after the largest offset between clocks.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
@@ -40,6 +40,10 @@ internal sealed class NodeClocks(NodeOptions node, LiveNodes live, IGrainFactory
     {
         // Off the caller's scheduler: the round is shared, and must not wait for one grain's turns.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+        // Silent nodes of other regions may only be cut off, and go on committing. One alone is no majority of three replicas.
+        if (live.UnreachableRegions.Count > 0 || far.All.Count(other => other.Value.Silo is null && live.IsFar(other.Key)) > 1)
+            return null;
         var others = live.Names().Where(name => name != node.Name).Select(AskAsync).ToList();
         var clocks = await Task.WhenAll(others);
         return clocks.Contains(Timestamp.Zero) ? null : clocks.DefaultIfEmpty().Max();

@@ -16,6 +16,8 @@ namespace GrainDb.Grains.Transactions;
 /// </summary>
 internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta, RangeCalls calls, TimeProvider time)
 {
+    private const string Late = "was not answered in time";
+
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(250));
 
     public async ValueTask<TransactResult> RunAsync(TransactRequest request, TimeSpan timeout, CancellationToken cancellationToken)
@@ -90,13 +92,15 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
                 id = context.NewId(); // the range's timestamps are far ahead, as after all clocks were: this node's soon follow, and nothing was applied
             else if (uncertain is null && !IsWorthAnother(failure!))
                 return TransactResult.Failed(failure!);
+            else if (uncertain is { } cutOff && context.UnreachableRegionOf(cutOff) is { } region)
+                return GiveUp(id, cutOff, $"may be committed, and no node of region {region} answers");
             else if (uncertain is { } range && (failure is null || !IsWorthAnother(failure)))
             {
                 if (failure?.Code == ErrorCode.TransactionExpired)
                 {
                     // Nobody aborted it, and it is not over by this node's clock. So the range's timestamps are far ahead, and it may have forgotten the commit.
                     if (refused is null && context.Clock.Now() <= TransactionDeadline.Of(id))
-                        return TransactResult.Failed(UnknownOf(id));
+                        return TransactResult.Failed(UnknownOf(id, Late));
                     return refused ?? TransactResult.Failed(failure);
                 }
 
@@ -105,12 +109,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
             }
 
             if (!await budget.TryPauseAsync(Pauses.After(failed, context.Jitter()), cancellationToken))
-            {
-                if (uncertain is not { } open)
-                    return TransactResult.Failed(failure!);
-                _ = AbortAsync(id, open); // whoever asks what became of it need not wait for its deadline
-                return TransactResult.Failed(UnknownOf(id));
-            }
+                return uncertain is { } open ? GiveUp(id, open, Late) : TransactResult.Failed(failure!);
         }
     }
 
@@ -120,6 +119,13 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
     /// <summary>Whether it increments what clients wrote: the database's own numbers never expire.</summary>
     private static bool MayKeepExpiry(TransactRequest request) =>
         request.Writes.Any(write => write.Increment is not null && !write.Keyspace.StartsWith("system.", StringComparison.Ordinal));
+
+    /// <summary>Answers that the outcome is unknown. The range is told of an abort, so a client that asks for the transaction need not wait for its deadline.</summary>
+    private TransactResult GiveUp(TransactionId id, RangeId range, string why)
+    {
+        _ = AbortAsync(id, range);
+        return TransactResult.Failed(UnknownOf(id, why));
+    }
 
     private Task<bool> AbortAsync(TransactionId id, RangeId range) => context.Resolutions.ResolveAsync(new Resolution(id, Timestamp.Zero), [range]);
 
@@ -144,6 +150,6 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
 
     private static Failure ToUser(Failure failure, KeyspaceDescriptor? keyspace) => keyspace is null ? failure : ConflictKeys.ToUser(failure, keyspace);
 
-    private static Failure UnknownOf(TransactionId id) =>
-        Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {id} was not answered in time; ask for it") with { Transaction = id };
+    private static Failure UnknownOf(TransactionId id, string why) =>
+        Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {id} {why}; ask for it") with { Transaction = id };
 }

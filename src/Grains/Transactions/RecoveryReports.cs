@@ -11,7 +11,8 @@ namespace GrainDb.Grains.Transactions;
 /// Transactions that this node's leaders report, until <see cref="TransactionRecoveries"/> takes them up. Needs nothing itself, since the leaders, which
 /// recovery calls, need it. What finds no room is dropped: the leader reports it again while the intent is there.
 /// </summary>
-internal sealed class RecoveryReports : ITransactionRecovery
+/// <param name="unreachableRegionOf">Called only after the node has started, because the catalog that it needs is read from leaders too.</param>
+internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf) : ITransactionRecovery
 {
     private const int MaxWaiting = 10_000;
 
@@ -34,6 +35,8 @@ internal sealed class RecoveryReports : ITransactionRecovery
 
     public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) =>
         Add(new Report(resolution.Transaction, [anchor, .. others], Timestamp.Zero, Timestamp.Zero, resolution.CommitTimestamp));
+
+    public string? UnreachableRegionOf(RangeId anchor) => unreachableRegionOf(anchor);
 
     /// <summary>What is to be recovered, as it comes; each to be ended with <see cref="Done"/>.</summary>
     public IAsyncEnumerable<Report> ReadAllAsync(CancellationToken cancellationToken) => _waiting.Reader.ReadAllAsync(cancellationToken);

@@ -35,21 +35,21 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
 
     public Task<TransactionBegun> BeginAsync(TransactionOptions options)
     {
-        if (_transaction is null)
-        {
-            if (!TransactionId.TryParse(this.GetPrimaryKeyString(), out var id))
-                return Task.FromResult(TransactionBegun.Failed(Missing));
-            if (open.TryEnter() is { } full)
-            {
-                DeactivateOnIdle();
-                return Task.FromResult(TransactionBegun.Failed(full));
-            }
+        if (!TransactionId.TryParse(this.GetPrimaryKeyString(), out var id))
+            return Task.FromResult(TransactionBegun.Failed(Missing));
 
-            _isOpen = true;
-            _transaction = new TransactionCoordinator(context, id, options);
-            this.RegisterGrainTimer(static (self, _) => self.LookAfterAsync(), this, new GrainTimerCreationOptions(Round, Round) { Interleave = true });
+        // Region and owner leave an id only 16 random bits, so two nodes can draw the same one in one millisecond.
+        if (_transaction is not null)
+            return Task.FromResult(TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken));
+        if (open.TryEnter() is { } full)
+        {
+            DeactivateOnIdle();
+            return Task.FromResult(TransactionBegun.Failed(full));
         }
 
+        _isOpen = true;
+        _transaction = new TransactionCoordinator(context, id, options);
+        this.RegisterGrainTimer(static (self, _) => self.LookAfterAsync(), this, new GrainTimerCreationOptions(Round, Round) { Interleave = true });
         return Task.FromResult(BegunNow(_transaction));
     }
 
@@ -98,6 +98,8 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
 
     private static TransactionBegun BegunNow(TransactionCoordinator transaction) =>
         new() { Id = transaction.Id, ReadTimestamp = transaction.ReadTimestamp, ExpiresAt = transaction.ExpiresAt };
+
+    private static Failure Taken => Failure.NotApplied(ErrorCode.TransactionConflict, "another transaction has drawn the same id; begin again");
 
     private Failure Missing => Failure.NotApplied(ErrorCode.TransactionNotFound, $"there is no transaction {this.GetPrimaryKeyString()} here");
 

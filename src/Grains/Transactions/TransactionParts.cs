@@ -5,6 +5,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
@@ -22,6 +23,8 @@ internal static class TransactionParts
         services.AddPart<NodeResolutions>();
         services.TryAddSingleton<IResolutions>(provider => provider.GetRequiredService<NodeResolutions>());
         services.AddSingleton<NodeClocks>();
+        services.AddSingleton<TransactionRegions>();
+        services.AddSingleton<IGrainHomes>(provider => provider.GetRequiredService<TransactionRegions>());
         services.AddSingleton(provider => new CoordinatorContext
         {
             Ranges = provider.GetRequiredService<ITransactionRanges>(),
@@ -31,6 +34,10 @@ internal static class TransactionParts
             Node = node.Name,
             MaxValueBytes = node.MaxValueBytes,
             IsLedHere = range => provider.GetRequiredService<LocalRanges>().Find(range) is not null,
+            AnchorRank = provider.GetRequiredService<TransactionRegions>().AnchorRank,
+            UnreachableRegionOf = provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf,
+            WithOrigin = provider.GetRequiredService<TransactionRegions>().WithOrigin,
+            AreClocksFar = () => provider.GetRequiredService<LiveNodes>().HasFarNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
             PreparesExpiry = () => provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.PreparesExpiry) ?? false,
             Random = static () => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
@@ -41,7 +48,7 @@ internal static class TransactionParts
         services.AddSingleton<TransactionSearch>();
         services.AddSingleton<ITransactionStore, TransactionStore>();
         services.AddPart<TransactionRecoveries>();
-        services.AddSingleton<RecoveryReports>();
+        services.AddSingleton(provider => new RecoveryReports(range => provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf(range)));
         services.AddSingleton<ITransactionRecovery>(provider => provider.GetRequiredService<RecoveryReports>());
     }
 }

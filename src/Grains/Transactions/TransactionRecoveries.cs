@@ -1,6 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
@@ -8,7 +9,8 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be carried out wait for their participants beside that.</summary>
 internal sealed class TransactionRecoveries(
-    RecoveryReports reports, ITransactionRanges ranges, IResolutions resolutions, HybridLogicalClock clock, ILogger<TransactionRecoveries> logger) : BackgroundLoop
+    RecoveryReports reports, ITransactionRanges ranges, IResolutions resolutions, TransactionRegions regions, HybridLogicalClock clock, ILogger<TransactionRecoveries> logger)
+    : BackgroundLoop
 {
     private const int MaxAtOnce = 16;
 
@@ -32,7 +34,9 @@ internal sealed class TransactionRecoveries(
 
             try
             {
-                var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, report.Prepared, Patience);
+                // A coordinator that is cut off cannot finish, so its transaction counts as old at once.
+                var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
+                var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
                 if (decision is { } found)
                     TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");
             }

@@ -70,7 +70,7 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
             var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
             if (found?.Status == TransactionStatus.Unknown && clock.Now() <= TransactionDeadline.Of(transaction))
                 found = await GiveUpAsync(transaction, budget.Left, cancellationToken);
-            if (found?.Status != TransactionStatus.Unknown || !await budget.TryPauseAsync(Pause, cancellationToken))
+            if (found?.Status != TransactionStatus.Unknown || live.UnreachableRegions.Count > 0 || !await budget.TryPauseAsync(Pause, cancellationToken))
                 return found;
         }
     }
@@ -78,7 +78,11 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
     /// <summary>
     /// Whether the coordinator is lost with its node. A node that died is declared dead after some seconds; until then nobody answers for it.
     /// </summary>
-    public async Task<bool> IsLostAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="isCutOff">Whether the coordinator's region is unreachable, which ends the asking.</param>
+    /// <param name="timeout">The time for the answer.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
+    public async Task<bool> IsLostAsync(TransactionId transaction, Func<TransactionId, bool> isCutOff, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, timeout);
         do
@@ -87,7 +91,7 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
             if (hasAnswered)
                 return known is null;
         }
-        while (await budget.TryPauseAsync(Pause, cancellationToken));
+        while (!isCutOff(transaction) && await budget.TryPauseAsync(Pause, cancellationToken));
 
         return false;
     }
@@ -191,9 +195,10 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
                 missing.ExceptWith(asked);
             }
 
-            if (missing.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
+            var reachable = missing.Where(range => TransactionRegions.UnreachableRegionOf(snapshot?.FindRange(range), live) is null).ToList();
+            if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
                 return new(Timestamp.Zero, false, isPrepared, snapshot is not null && missing.Count == 0);
-            foreach (var range in missing.Take(MaxWakesAtOnce))
+            foreach (var range in reachable.Take(MaxWakesAtOnce))
                 grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
             await Task.Delay(Pause, time, cancellationToken);
         }

@@ -16,8 +16,15 @@ namespace GrainDb.Grains.Transactions;
 /// of one whose node is gone is found by its id (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionStore(
-    CoordinatorContext context, OneRequestRuns runs, TransactionSearch search, LeaderSearch nodes, MetaCache meta, NodeOptions node, IGrainFactory grains, TimeProvider time)
-    : ITransactionStore
+    CoordinatorContext context,
+    OneRequestRuns runs,
+    TransactionSearch search,
+    TransactionRegions regions,
+    LeaderSearch nodes,
+    MetaCache meta,
+    NodeOptions node,
+    IGrainFactory grains,
+    TimeProvider time) : ITransactionStore
 {
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
@@ -41,7 +48,13 @@ internal sealed class TransactionStore(
                 var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
                 var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
                 if (!await IsHeldUpAsync(beginning, budget, cancellationToken))
-                    return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+                {
+                    var begun = await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+                    if (begun.Failure is { Code: ErrorCode.TransactionConflict } && !budget.IsOver)
+                        continue; // another transaction has this id
+                    return begun;
+                }
+
                 slow.Add((id, beginning));
 
                 // On a busy node every attempt may be slow.
@@ -100,7 +113,7 @@ internal sealed class TransactionStore(
             UnknownOf(transaction, "the transaction's node did not answer in time; the write may have been taken"),
             timeout,
             cancellationToken);
-        return failure is { Code: ErrorCode.OutcomeUnknown } && await search.IsLostAsync(transaction, budget.Left, cancellationToken)
+        return failure is { Code: ErrorCode.OutcomeUnknown } && await search.IsLostAsync(transaction, regions.IsCoordinatorCutOff, budget.Left, cancellationToken)
             ? Over(transaction)
             : OrOver(transaction, failure);
     }
@@ -112,14 +125,10 @@ internal sealed class TransactionStore(
         if (fence.Refusal is not null)
             return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction }); // an earlier request may have committed it
         var budget = new TimeBudget(time, timeout);
+        var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
         while (true)
         {
-            var result = await CallAsync(
-                transaction,
-                (grain, left) => grain.CommitAsync(idempotency, left),
-                UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed"),
-                budget.Left,
-                cancellationToken);
+            var result = await CallAsync(transaction, (grain, left) => grain.CommitAsync(idempotency, left), unanswered, budget.Left, cancellationToken);
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
                 return fence.Confirm(result);
 
@@ -133,7 +142,9 @@ internal sealed class TransactionStore(
                 return CommitResult.Failed(Over(transaction));
             if (isLost)
                 return found is not null ? CommitResult.Failed(NodeIsGone(transaction)) : search.IsForgotten(transaction) ? CommitResult.Failed(Forgotten(transaction)) : result;
-            if (!await budget.TryPauseAsync(RetryPause, cancellationToken))
+
+            // Only a node that did not answer is worth waiting for in a cut. Otherwise the region of the coordinator or of the anchor is unreachable.
+            if ((regions.IsAnyUnreachable && !ReferenceEquals(failure, unanswered)) || !await budget.TryPauseAsync(RetryPause, cancellationToken))
                 return result;
         }
     }
@@ -149,7 +160,7 @@ internal sealed class TransactionStore(
                 UnknownOf(transaction, "the transaction's node did not answer in time"),
                 budget.Left,
                 cancellationToken);
-            if (failure is { Code: ErrorCode.OutcomeUnknown } && await budget.TryPauseAsync(RetryPause, cancellationToken))
+            if (failure is { Code: ErrorCode.OutcomeUnknown } && !regions.IsCoordinatorCutOff(transaction) && await budget.TryPauseAsync(RetryPause, cancellationToken))
                 continue;
 
             if (failure is not { Code: ErrorCode.TransactionNotFound } || !search.MayHaveBegun(transaction))
@@ -185,6 +196,11 @@ internal sealed class TransactionStore(
         try
         {
             return await ask(grains.GetGrain<ITransactionGrain>(transaction.ToString()), budget.LeftForCallee).WaitAsync(budget.Left, time, cancellationToken);
+        }
+        catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
+        {
+            var detail = $"transaction {transaction} runs in another region, and {exception.Message}";
+            return T.Failed(unanswered.Outcome == Outcome.NotApplied ? Failure.NotApplied(ErrorCode.RegionUnreachable, detail) : unanswered with { Detail = detail });
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

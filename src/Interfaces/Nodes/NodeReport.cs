@@ -72,6 +72,10 @@ public sealed record ReplicaReport
     /// <summary>The part of all requests that <see cref="HotKey"/> has.</summary>
     [Id(15)]
     public double HotKeyShare { get; init; }
+
+    /// <summary>From the leader: see <see cref="RangeStatus.Undecided"/>.</summary>
+    [Id(20)]
+    public UndecidedTransaction[]? Undecided { get; init; }
 }
 
 /// <summary>The replicas of a node.</summary>

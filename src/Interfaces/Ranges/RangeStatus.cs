@@ -88,4 +88,8 @@ public sealed record RangeStatus
     /// <summary>In a list of ranges: whether its keyspace asks for fewer than three replicas, though there are three nodes.</summary>
     [Id(12)]
     public bool HasFewReplicas { get; init; }
+
+    /// <summary>The oldest transactions that have been prepared for more than a second; null if there are none.</summary>
+    [Id(20)]
+    public UndecidedTransaction[]? Undecided { get; init; }
 }

@@ -16,4 +16,9 @@ internal sealed class RecordingRecovery : ITransactionRecovery
     public List<(Resolution Commit, RangeId[] Others, RangeId Anchor)> Finishing { get; } = [];
 
     public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) => Finishing.Add((resolution, others, anchor));
+
+    /// <summary>The region that every anchor needs and that does not answer; null if all answer.</summary>
+    public string? Unreachable { get; set; }
+
+    public string? UnreachableRegionOf(RangeId anchor) => Unreachable;
 }

@@ -77,6 +77,7 @@ internal sealed class ModelCluster
             MaxValueBytes = KeyLimits.DefaultMaxValueBytes,
             Random = () => (ulong)random.NextInt64(),
             ReadClocks = reach.ReadClocksAsync,
+            UnreachableRegionOf = range => reach.IsCutOff(range) ? "us" : null,
         };
         return new ModelNode(process, time, context, reach);
     }

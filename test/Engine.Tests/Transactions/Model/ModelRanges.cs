@@ -20,6 +20,12 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
     /// <summary>Parts of transactions that their ranges still refuse, as after a split.</summary>
     public int SplitsLeft { get; set; }
 
+    /// <summary>Whether a range is in a region that does not answer. Commits, prepares and decisions for it are refused without being sent.</summary>
+    public Func<RangeId, bool> IsCutOff { get; set; } = _ => false;
+
+    /// <summary>Called when a range has answered a commit or prepare. True loses the answer.</summary>
+    public Func<RangeId, bool> LosesAnswer { get; set; } = _ => false;
+
     public ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(string keyspace, TimeSpan timeout, CancellationToken cancellationToken) => new(ModelKeyspace.Find(keyspace));
 
     public ValueTask<ReadResult> ReadAsync(string keyspace, RangeRead request, TimeSpan timeout, CancellationToken cancellationToken) =>
@@ -48,20 +54,22 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
         (await AgainAsync(range, "refresh", async model => new Answer(await model.RefreshAsync(request)), answer => answer.Failure, failure => new Answer(failure), timeout)).Failure;
 
     public async ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
-        SplitsLeft-- > 0
-            ? RangeCommitResult.Failed(WasSplit)
-            : await CallAsync(range, "commit", model => model.CommitAsync(request), timeout) ?? RangeCommitResult.Failed(NoAnswer);
+        SplitsLeft-- > 0 ? RangeCommitResult.Failed(WasSplit)
+        : IsCutOff(range) ? RangeCommitResult.Failed(CutOff)
+        : await CallAsync(range, "commit", model => model.CommitAsync(request), timeout) is { } answer && !LosesAnswer(range) ? answer
+        : RangeCommitResult.Failed(NoAnswer);
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout) =>
-        await CallAsync(range, "decide", model => new ValueTask<RangeDecision>(model.Decide(request)), timeout) ?? RangeDecision.Failed(NoAnswer);
+        IsCutOff(range) ? RangeDecision.Failed(CutOff) : await CallAsync(range, "decide", model => new ValueTask<RangeDecision>(model.Decide(request)), timeout) ?? RangeDecision.Failed(NoAnswer);
 
     public async ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
-        SplitsLeft-- > 0
-            ? PrepareResult.Failed(WasSplit)
-            : await CallAsync(range, "prepare", model => model.PrepareAsync(request), timeout) ?? PrepareResult.Failed(NoAnswer);
+        SplitsLeft-- > 0 ? PrepareResult.Failed(WasSplit)
+        : IsCutOff(range) ? PrepareResult.Failed(CutOff)
+        : await CallAsync(range, "prepare", model => model.PrepareAsync(request), timeout) is { } answer && !LosesAnswer(range) ? answer
+        : PrepareResult.Failed(NoAnswer);
 
     public async ValueTask<Failure?> SendAsync(RangeId range, Resolution[] resolutions) =>
-        (await CallAsync(
+        IsCutOff(range) ? CutOff : (await CallAsync(
             range,
             "resolve",
             model =>
@@ -80,6 +88,8 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
     }
 
     private static Failure WasSplit => TransactionConflicts.FindOutside(new RangeDescriptor(new RangeId(1), "ordered", [], [0], 1, []), ["z"u8.ToArray()], [])!;
+
+    private static Failure CutOff => Failure.NotApplied(ErrorCode.RegionUnreachable, "no node of region us answers");
 
     private static Failure NoAnswer => Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer");
 
