@@ -15,17 +15,8 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
 
     public bool IsAnyUnreachable => live.UnreachableRegions.Count > 0;
 
-    /// <summary>Returns the unreachable region without which a range has no majority; null if there is none.</summary>
-    public static string? UnreachableRegionOf(RangeDescriptor? range, LiveNodes live)
-    {
-        if (range is null || live.UnreachableRegions.Count == 0)
-            return null;
-        var regions = range.Nodes.Select(live.UnreachableRegionOf).OfType<string>().ToList();
-        return regions.Count * 2 >= range.Replicas.Length ? regions.FirstOrDefault() : null;
-    }
-
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
-    public string? UnreachableRegionOf(RangeId range) => UnreachableRegionOf(meta.Current?.FindRange(range), live);
+    public string? UnreachableRegionOf(RangeId range) => IsAnyUnreachable && meta.Current?.FindRange(range) is { } found ? live.FindCutOff(found) : null;
 
     public string? NodeFor(GrainId grain) =>
         live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region ? live.EntranceTo(region, grain) : null;

@@ -195,7 +195,7 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
                 missing.ExceptWith(asked);
             }
 
-            var reachable = missing.Where(range => TransactionRegions.UnreachableRegionOf(snapshot?.FindRange(range), live) is null).ToList();
+            var reachable = missing.Where(range => snapshot?.FindRange(range) is not { } found || live.FindCutOff(found) is null).ToList();
             if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
                 return new(Timestamp.Zero, false, isPrepared, snapshot is not null && missing.Count == 0);
             foreach (var range in reachable.Take(MaxWakesAtOnce))

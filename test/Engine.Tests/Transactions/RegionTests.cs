@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Tests.Ranges;
 using GrainDb.Engine.Tests.Transactions.Model;
 using GrainDb.Engine.Transactions;
-using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -25,10 +24,10 @@ public sealed class RegionTests
     [Fact]
     public void An_id_names_its_region_also_with_an_owner_and_an_id_of_a_node_without_links_names_none()
     {
-        var named = TransactionOwner.Mark(TransactionOrigin.With(new(new Timestamp(7), ulong.MaxValue), 2), "key");
+        var named = TransactionOrigin.With(new(new Timestamp(7), ulong.MaxValue), 2);
 
         Assert.Equal((byte)2, TransactionOrigin.PlaceOf(named));
-        Assert.True(TransactionOwner.Owns("key", named));
+        Assert.Equal((byte)2, TransactionOrigin.PlaceOf(named with { Nonce = named.Nonce ^ uint.MaxValue })); // the hash of an owner
         Assert.Null(TransactionOrigin.PlaceOf(TransactionOrigin.With(named, place: null)));
     }
 
