@@ -38,6 +38,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public string Name => $"node{Number}";
 
+    /// <summary>Set before its first start; null in a cluster without regions.</summary>
+    public string? Region { get; set; }
+
     public string Url { get; }
 
     /// <summary>What <c>--data</c> names. A file system of its own can be mounted here while the node is down.</summary>
@@ -75,7 +78,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         Directory.CreateDirectory(DataRoot);
         if (_process is not null)
             _earlierLogs.Add(_process.Errors);
-        _process = GrainDbProcess.StartThrough(_network.LauncherOf(Number), _workingDirectory, Environment, _arguments);
+        _process = GrainDbProcess.StartThrough(_network.LauncherOf(Number), _workingDirectory, Environment, Region is null ? _arguments : [.. _arguments, "--region", Region]);
     }
 
     public Task ReadyAsync(CancellationToken cancellationToken) => Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);

@@ -48,6 +48,24 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <param name="cancellationToken">Ends the wait.</param>
     public static async Task<FaultCluster> StartAsync(int nodes, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken)
     {
+        var cluster = await StartEmptyAsync(nodes, network, prepare, cancellationToken);
+        try
+        {
+            if (cluster._membership.IsOwn)
+                await cluster.GrownAsync(cancellationToken);
+            await cluster.CreateKeyspaceAsync(cancellationToken);
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Only starts the nodes.</summary>
+    public static async Task<FaultCluster> StartEmptyAsync(int nodes, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken)
+    {
         var cluster = new FaultCluster(nodes, network);
         try
         {
@@ -57,9 +75,6 @@ internal sealed class FaultCluster : IAsyncDisposable
             foreach (var node in cluster.Nodes)
                 node.Start();
             await cluster.ReadyAsync(cancellationToken);
-            if (cluster._membership.IsOwn)
-                await cluster.GrownAsync(cancellationToken);
-            await cluster.CreateKeyspaceAsync(cancellationToken);
             return cluster;
         }
         catch
@@ -109,6 +124,8 @@ internal sealed class FaultCluster : IAsyncDisposable
 
         return null;
     }
+
+    public static IReadOnlyList<string> RangePrefixes { get; } = [.. Enumerable.Range(0, Ranges).Select(RangePrefix)];
 
     public static string RangePrefix(int range) => $"r{range}/";
 

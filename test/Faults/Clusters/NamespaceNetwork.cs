@@ -20,6 +20,7 @@ internal sealed class NamespaceNetwork : INodeNetwork
     private readonly string _bridge;
     private readonly List<string> _namespaces = [];
     private readonly List<string> _links = [];
+    private readonly List<string> _bridges = [];
     private int _ports = Port;
 
     private NamespaceNetwork(string network)
@@ -48,17 +49,26 @@ internal sealed class NamespaceNetwork : INodeNetwork
         return null;
     }
 
-    public static NamespaceNetwork Create(int nodes)
+    /// <summary>Between the bridges of regions; null without regions.</summary>
+    public RegionWire? Wire { get; private set; }
+
+    /// <param name="nodes">How many.</param>
+    /// <param name="regions">The nodes are divided in order among so many bridges. This host is on each of them.</param>
+    /// <param name="delay">From one region to another.</param>
+    public static NamespaceNetwork Create(int nodes, int regions = 1, TimeSpan delay = default)
     {
         Sweep();
         var network = new NamespaceNetwork(FreeNetwork());
-        network.Build(nodes);
+        network.Build(nodes, regions, delay);
         return network;
     }
 
     public string AddressOf(int node) => $"{_network}.{node}";
 
     public IReadOnlyList<string> LauncherOf(int node) => ["ip", "netns", "exec", NamespaceOf(node)];
+
+    /// <summary>The address of this host on the bridge of a region, counted from 0.</summary>
+    public string HostAddressIn(int region) => $"{_network}.{HostAddress - region}";
 
     public int TakePort() => _ports++;
 
@@ -92,20 +102,23 @@ internal sealed class NamespaceNetwork : INodeNetwork
             Command.Try("ip", "link", "del", link);
         foreach (var name in _namespaces)
             Command.Try("ip", "netns", "del", name);
-        Command.Try("ip", "link", "del", _bridge);
+        foreach (var bridge in _bridges)
+            Command.Try("ip", "link", "del", bridge);
+        Wire?.Dispose();
     }
 
     private void Rule(ClusterNode node, params string[] rule) => Command.Run("ip", ["netns", "exec", NamespaceOf(node.Number), "iptables", "-w", .. rule]);
 
-    private void Build(int nodes)
+    private void Build(int nodes, int regions, TimeSpan delay)
     {
         try
         {
-            Command.Run("ip", "link", "add", _bridge, "type", "bridge");
-            Command.Run("ip", "addr", "add", $"{_network}.{HostAddress}/24", "dev", _bridge);
-            Command.Run("ip", "link", "set", _bridge, "up");
+            for (var region = 0; region < regions; region++)
+                AddBridge(region);
             for (var node = 1; node <= nodes; node++)
-                AddNode(node);
+                AddNode(node, (node - 1) * regions / nodes);
+            if (regions > 1)
+                AddWire(delay);
         }
         catch
         {
@@ -114,14 +127,36 @@ internal sealed class NamespaceNetwork : INodeNetwork
         }
     }
 
-    private void AddNode(int node)
+    private void AddBridge(int region)
+    {
+        var bridge = $"{_bridge}r{region}";
+        Command.Run("ip", "link", "add", bridge, "type", "bridge");
+        _bridges.Add(bridge);
+        File.WriteAllText($"/proc/sys/net/ipv4/conf/{bridge}/arp_ignore", "1"); // it answers for its own address only
+        Command.Run("ip", "addr", "add", $"{HostAddressIn(region)}/{(region == 0 ? 24 : 32)}", "dev", bridge);
+        Command.Run("ip", "link", "set", bridge, "up");
+    }
+
+    private void AddWire(TimeSpan delay)
+    {
+        List<string> taps = [.. _bridges.Select((_, region) => $"{_bridge}t{region}")];
+        Wire = new RegionWire(taps, delay);
+        _links.AddRange(taps);
+        foreach (var (tap, bridge) in taps.Zip(_bridges))
+            Command.Run("ip", "link", "set", tap, "master", bridge, "up");
+        Wire.Connect();
+    }
+
+    private void AddNode(int node, int region)
     {
         var (name, outside) = (NamespaceOf(node), $"{_bridge}{node}");
         Command.Run("ip", "netns", "add", name);
         _namespaces.Add(name);
         Command.Run("ip", "link", "add", outside, "type", "veth", "peer", "name", "eth0", "netns", name);
         _links.Add(outside);
-        Command.Run("ip", "link", "set", outside, "master", _bridge, "up");
+        Command.Run("ip", "link", "set", outside, "master", _bridges[region], "up");
+        if (region > 0)
+            Command.Run("ip", "route", "add", AddressOf(node), "dev", _bridges[region], "src", HostAddressIn(region));
         Command.Run("ip", "-n", name, "addr", "add", $"{AddressOf(node)}/24", "dev", "eth0");
         Command.Run("ip", "-n", name, "link", "set", "lo", "up");
         Command.Run("ip", "-n", name, "link", "set", "eth0", "up");

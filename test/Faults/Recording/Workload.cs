@@ -23,6 +23,12 @@ internal sealed record WorkloadOptions
     public int ValueBytes { get; init; } = 120;
 
     public ClientPatience Patience { get; init; } = ClientPatience.Default;
+
+    /// <summary>The beginnings of the keys, one for each range.</summary>
+    public IReadOnlyList<string> Prefixes { get; init; } = FaultCluster.RangePrefixes;
+
+    /// <summary>One of the keys that are in use at a time of the history.</summary>
+    public string KeyAt(TimeSpan now, string prefix, int number) => $"{prefix}{(long)(now / KeyTurn)}/{number}";
 }
 
 /// <summary>
@@ -103,11 +109,7 @@ internal sealed class Workload : IAsyncDisposable
         }
     }
 
-    private string ChooseKey(Random random)
-    {
-        var turn = (long)(_history.Now / _options.KeyTurn);
-        return $"{FaultCluster.RangePrefix(random.Next(FaultCluster.Ranges))}{turn}/{random.Next(_options.KeysPerRange)}";
-    }
+    private string ChooseKey(Random random) => _options.KeyAt(_history.Now, _options.Prefixes[random.Next(_options.Prefixes.Count)], random.Next(_options.KeysPerRange));
 
     private static Task<Operation> StepAsync(KeyClient client, ClusterNode node, string key, string? version, Random random, CancellationToken cancellationToken) =>
         random.Next(100) switch

@@ -6,10 +6,10 @@ namespace GrainDb.Faults.Recording;
 /// Measures how long nobody could write: from the moment of a fault, in every range, starts a write at a fixed pace without waiting for
 /// the ones before, through nodes that are said to be well, until one that began after the fault is acknowledged.
 /// </summary>
-internal sealed class WriteProbe(IReadOnlyList<ClusterNode> through, History history)
+internal sealed class WriteProbe(IReadOnlyList<ClusterNode> through, History history, IReadOnlyList<string>? prefixes = null)
 {
     /// <summary>Numbers of probing clients begin here.</summary>
-    private const int FirstClient = 1_000_000;
+    public const int FirstClient = 1_000_000;
 
     private const int ValueBytes = 120;
 
@@ -20,13 +20,13 @@ internal sealed class WriteProbe(IReadOnlyList<ClusterNode> through, History his
     public async Task<TimeSpan?> MeasureAsync(TimeSpan fault, TimeSpan atMost, CancellationToken cancellationToken)
     {
         using var http = new HttpClient(new SocketsHttpHandler()) { Timeout = Timeout.InfiniteTimeSpan };
-        var ranges = await Task.WhenAll(Enumerable.Range(0, FaultCluster.Ranges).Select(range => MeasureAsync(http, range, fault, atMost, cancellationToken)));
+        var ranges = await Task.WhenAll((prefixes ?? FaultCluster.RangePrefixes).Select(prefix => MeasureAsync(http, prefix, fault, atMost, cancellationToken)));
         return ranges.Contains(null) ? null : ranges.Max();
     }
 
-    private async Task<TimeSpan?> MeasureAsync(HttpClient http, int range, TimeSpan fault, TimeSpan atMost, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> MeasureAsync(HttpClient http, string prefix, TimeSpan fault, TimeSpan atMost, CancellationToken cancellationToken)
     {
-        var key = $"{FaultCluster.RangePrefix(range)}probe/{fault.TotalMilliseconds:0}";
+        var key = $"{prefix}probe/{fault.TotalMilliseconds:0}";
         var writes = new List<Task>();
         long first = 0;
         using var pace = new PeriodicTimer(Pace);

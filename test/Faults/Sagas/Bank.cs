@@ -22,10 +22,10 @@ internal sealed class Bank : IAsyncDisposable
     private volatile RefundCounter _counter = RefundCounter.Open;
     private int _refundCalls;
 
-    public Bank()
+    public Bank(string address = "127.0.0.1")
     {
         var port = TestPorts.Take();
-        Url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{port}/calls/");
+        Url = string.Create(CultureInfo.InvariantCulture, $"http://{address}:{port}/calls/");
         _listener.Prefixes.Add(Url);
         _listener.Start();
         _serving = ServeAsync();

@@ -53,9 +53,12 @@ internal sealed class FaultRun : IAsyncDisposable
         : null;
 
     /// <summary>Starts a cluster and its clients, and lets them run warm.</summary>
-    public static async Task<FaultRun> StartAsync(WorkloadOptions options, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken)
+    public static async Task<FaultRun> StartAsync(WorkloadOptions options, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken) =>
+        await StartAsync(await FaultCluster.StartAsync(Nodes, network, prepare, cancellationToken), options, cancellationToken);
+
+    /// <summary>The same on a cluster that runs. It belongs to the run from here on.</summary>
+    public static async Task<FaultRun> StartAsync(FaultCluster cluster, WorkloadOptions options, CancellationToken cancellationToken)
     {
-        var cluster = await FaultCluster.StartAsync(Nodes, network, prepare, cancellationToken);
         var history = new History();
         var run = new FaultRun(cluster, history, Workload.Start(cluster.Nodes, history, options, cancellationToken), cancellationToken);
         while (history.Operations.Count < WarmOperations || history.Now < WarmTime)
@@ -77,9 +80,9 @@ internal sealed class FaultRun : IAsyncDisposable
     public Task LoadAsync(TimeSpan time) => Task.Delay(time, _cancellationToken);
 
     /// <summary>Waits until every range takes writes after a fault; says when. What is promised leaves out the time that the machine stood still.</summary>
-    public async Task WritesAgainAsync(string what, TimeSpan fault, IReadOnlyList<ClusterNode> through, TimeSpan? within = null)
+    public async Task WritesAgainAsync(string what, TimeSpan fault, IReadOnlyList<ClusterNode> through, TimeSpan? within = null, IReadOnlyList<string>? prefixes = null)
     {
-        var again = await new WriteProbe(through, History).MeasureAsync(fault, Hanging.Limit, _cancellationToken);
+        var again = await new WriteProbe(through, History, prefixes).MeasureAsync(fault, Hanging.Limit, _cancellationToken);
         Assert.True(again is not null, $"{what}: after {Hanging.Limit.TotalSeconds} s some range still takes no writes");
         var stalled = _stalls.Between(fault, fault + again.Value);
         Report.Say($"{what}: writes again after {again.Value.TotalMilliseconds:0} ms{AndStalled(stalled)}");
@@ -154,7 +157,15 @@ internal sealed class FaultRun : IAsyncDisposable
         await Workload.DisposeAsync();
         await _stalls.DisposeAsync();
         if (!_isFinished)
-            TellWhy();
+        {
+            Report.Say(History.Summary());
+            TellLogs(Cluster);
+        }
+        else
+        {
+            KeepLogs(Cluster);
+        }
+
         await Cluster.DisposeAsync();
     }
 
@@ -162,18 +173,23 @@ internal sealed class FaultRun : IAsyncDisposable
     /// A scenario that failed shows what its nodes had to say. Orleans complains at length about every call to a node that is gone; the whole
     /// logs go to a directory when one is named.
     /// </summary>
-    private void TellWhy()
+    public static void TellLogs(FaultCluster cluster)
     {
-        Report.Say(History.Summary());
-        var directory = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_LOGS");
-        foreach (var node in Cluster.Nodes)
+        KeepLogs(cluster);
+        foreach (var node in cluster.Nodes)
         {
             var log = node.Log;
-            if (!string.IsNullOrEmpty(directory))
-                File.WriteAllText(Path.Combine(directory, $"{TestContext.Current.TestMethod?.MethodName}.{node.Name}.log"), log);
             var lines = log.TrimEnd('\n').Split('\n').Where(line => !line.Contains(" warn: Orleans.", StringComparison.Ordinal) && !line.Contains(" fail: Orleans.", StringComparison.Ordinal))
                 .Select(line => line.Length <= LogLineLength ? line : line[..LogLineLength]).ToList();
             Report.Say($"---- {node.Name}, {(node.IsRunning ? "running" : "not running")}, the last of {lines.Count} lines:\n{string.Join('\n', lines.TakeLast(LogLines))}");
         }
+    }
+
+    private static void KeepLogs(FaultCluster cluster)
+    {
+        if (Environment.GetEnvironmentVariable("GRAINDB_FAULTS_LOGS") is not { Length: > 0 } directory)
+            return;
+        foreach (var node in cluster.Nodes)
+            File.WriteAllText(Path.Combine(directory, $"{TestContext.Current.TestMethod?.MethodName}.{node.Name}.log"), node.Log);
     }
 }

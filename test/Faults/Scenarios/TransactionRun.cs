@@ -17,15 +17,26 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
     /// <summary>How requests failed, other than by a conflict or another fault of the caller.</summary>
     public IEnumerable<string> Failures => load.Answers.Where(answer => answer[0] is not ('2' or '4'));
 
-    public static async Task<TransactionRun> StartAsync(FaultRun run, int clients, ClientPatience patience, CancellationToken cancellationToken)
+    public static Task<TransactionRun> StartAsync(FaultRun run, int clients, ClientPatience patience, CancellationToken cancellationToken) =>
+        StartAsync(run, clients, patience, configuration: null, cancellationToken);
+
+    /// <summary>The same with another configuration of the keyspaces, as JSON.</summary>
+    public static async Task<TransactionRun> StartAsync(FaultRun run, int clients, ClientPatience patience, string? configuration, CancellationToken cancellationToken)
     {
         var load = new TransactionLoad(run.Cluster.Nodes, run.History, cancellationToken);
         load.Calls.Patience = ClientPatience.Unhurried;
-        await load.PrepareAsync();
+        await load.PrepareAsync(configuration);
         load.Calls.Patience = patience;
         var feed = await FeedReader.StartAsync(run.Cluster.Nodes, TransactionLoad.Lists, run.History, cancellationToken);
         load.Start(clients);
         return new TransactionRun(run, load, feed);
+    }
+
+    /// <summary>Waits until the money was counted once more, which needs every range.</summary>
+    public Task GoesOnAsync()
+    {
+        var counted = load.Counted.Count;
+        return run.UntilAsync(() => load.Counted.Count > counted + 2, "nobody counts the money");
     }
 
     /// <summary>Ends the transactions. No intent is left, no money is made, no anomaly was seen, and the feed had every change once.</summary>

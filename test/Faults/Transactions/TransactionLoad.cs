@@ -69,12 +69,12 @@ internal sealed class TransactionLoad : IAsyncDisposable
     public int TimesSaid(string answer) => _answers.GetValueOrDefault(answer);
 
     /// <summary>Creates the keyspaces, and gives every account its money.</summary>
-    public async Task PrepareAsync()
+    public async Task PrepareAsync(string? configuration = null)
     {
         foreach (var keyspace in new[] { Bank, Lists })
         {
             var cuts = JsonSerializer.Serialize(Enumerable.Range(1, Ranges - 1).Select(range => $"{range}/"));
-            Require(await SendAsync(HttpMethod.Put, 0, $"keyspaces/{keyspace}", $$"""{"replicationFactor":3,"splitKeys":{{cuts}}}"""));
+            Require(await SendAsync(HttpMethod.Put, 0, $"keyspaces/{keyspace}", configuration ?? $$"""{"replicationFactor":3,"splitKeys":{{cuts}}}"""));
         }
 
         var puts = Accounts.Select(account => $$$"""{"put":{"keyspace":"{{{Bank}}}","key":"{{{account}}}","value":"{{{Balance}}}"}}""");
