@@ -71,7 +71,9 @@ internal sealed class DatabaseMembership(
             }
             catch (Exception exception)
             {
-                notReady = GoesOnAlone() ? null : exception is GrainDbException ? exception.Message : $"the meta range does not answer: {exception.Message}";
+                notReady = GoesOnAlone() && await formation.ReachesOwnRegionAsync() ? null
+                    : exception is GrainDbException ? exception.Message
+                    : $"the meta range does not answer: {exception.Message}";
             }
 
             notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
