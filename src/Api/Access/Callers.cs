@@ -19,7 +19,7 @@ internal sealed class Callers : IDisposable
     private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(StringComparer.Ordinal);
 
     private readonly IApiKeyStore _keys;
-    private readonly TimeSpan _maxAge;
+    private readonly Func<TimeSpan> _maxAge;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
 
@@ -31,7 +31,7 @@ internal sealed class Callers : IDisposable
         _timer = time.CreateTimer(_ => Sweep(), state: null, SweepInterval, SweepInterval);
     }
 
-    private bool IsStale => _keys.Age > _maxAge;
+    private bool IsStale => _keys.Age > _maxAge();
 
     /// <summary>Returns the caller who has this secret; null if it is wrong, expired or revoked.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">This node does not know the key or its copy is stale, and the meta range does not answer.</exception>

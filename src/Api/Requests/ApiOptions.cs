@@ -32,8 +32,8 @@ public sealed class ApiOptions
     /// <summary>Whether health probes need no API key although other requests do.</summary>
     internal bool HasOpenProbes { get; set; }
 
-    /// <summary>How long the node accepts the API keys that it knows while it cannot learn of revocations.</summary>
-    internal TimeSpan MaxKeyAge { get; set; } = TimeSpan.FromMinutes(5);
+    /// <summary>How long the node accepts the API keys that it knows while it cannot learn of revocations. That changes when the database gains a region.</summary>
+    internal Func<TimeSpan> MaxKeyAge { get; set; } = () => TimeSpan.FromMinutes(5);
 
     internal void Validate()
     {

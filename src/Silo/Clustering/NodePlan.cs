@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Links;
 using GrainDb.Silo.Configuration;
 
 namespace GrainDb.Silo.Clustering;
@@ -21,6 +22,9 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
 
     /// <summary>Gives the silo the cluster's own membership table; null with another one.</summary>
     public Action<ISiloBuilder>? AddMembership { get; init; }
+
+    /// <summary>The node's way to other regions; null if all nodes of the database are in one Orleans cluster.</summary>
+    internal IRegionNetwork? Regions { get; init; }
 
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
     /// <param name="options">The settings.</param>
@@ -76,6 +80,7 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
             {
                 Name = options.Name,
                 Region = options.Region,
+                IsWitness = options.IsWitness,
                 Weight = options.Weight,
                 DataDirectory = Path.Combine(options.DataDirectory, options.Name),
                 BootstrapNodes = options.Bootstrap,

@@ -23,7 +23,7 @@ public static class CommandLineParser
         {
             ["wal", ..] => ParseWal(args),
             ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data),
-            ["migrate-membership", ..] => ParseFounding(args, isMigration: true, Settings.Data, Settings.Node),
+            ["migrate-membership", ..] => ParseFounding(args, isMigration: true, Settings.Data, Settings.Node, Settings.Region),
             _ => ParseServe(args),
         };
     }
@@ -64,7 +64,7 @@ public static class CommandLineParser
             if (setting is null && option != ConfigOption)
                 throw new StartRefusedException($"{option}: unknown option, --help shows the command line");
 
-            var value = inlineValue;
+            var value = inlineValue ?? (setting is { IsFlag: true } ? "true" : null);
             if (value is null)
             {
                 if (i + 1 >= args.Count || args[i + 1].StartsWith("--", StringComparison.Ordinal))

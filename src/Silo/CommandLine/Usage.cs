@@ -35,7 +35,7 @@ public static class Usage
           graindb wal inspect DIR   print the log in DIR
           graindb wal verify DIR    check the log in DIR
 
-          graindb migrate-membership --node NAME [--data DIR]   change a stopped database over to its own membership
+          graindb migrate-membership --node NAME [--data DIR] [--region NAME]   change a stopped database over to its own membership
           graindb --help | --version
 
         You can also give each setting in the GrainDb section of a configuration file, or in the environment (GrainDb__SiloPort=11111).

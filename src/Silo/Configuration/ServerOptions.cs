@@ -73,11 +73,13 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>How long a node may be down before its replicas are made anew on others.</summary>
     public TimeSpan DeadNodeTimeout => TimeSpan.FromMinutes(Values.Get(Settings.DeadNodeMinutes));
 
-    /// <summary>How long a node that is cut off accepts the API keys that it knows.</summary>
-    public TimeSpan MaxKeyAge => TimeSpan.FromSeconds(Values.Get(Settings.StaleKeySeconds));
-
     /// <summary>The OpenTelemetry collector; null for none.</summary>
     public Uri? OtlpEndpoint => Values.Get(Settings.OtlpEndpoint);
+
+    /// <summary>How long a node that is cut off accepts the API keys that it knows. A whole region must go on for longer than a single node.</summary>
+    public TimeSpan MaxKeyAge(bool hasRegions) => Values.Get(Settings.StaleKeySeconds) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds)
+        : hasRegions ? TimeSpan.FromHours(24)
+        : TimeSpan.FromMinutes(5);
 
     private bool IsOpen(IPAddress? address) => address is null || IPAddress.IsLoopback(address) || Values.Find(Settings.InsecureNetwork)?.Contains(address) == true;
 
@@ -132,6 +134,10 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
     public IReadOnlyList<string> Bootstrap => Values.Get(Settings.Bootstrap);
     public string Region => Values.Get(Settings.Region);
     public double Weight => Values.Get(Settings.Weight);
+    public bool IsWitness => Values.Get(Settings.Witness);
+
+    /// <summary>Null if <see cref="Region"/> is only the default.</summary>
+    public string? GivenRegion => Values.IsGiven(Settings.Region) ? Region : null;
 
     public string ClusterAddress(int port) => Values.Get(Settings.Advertise).WithPort(port);
 }

@@ -27,6 +27,9 @@ public abstract class Setting(string key, SettingScope scope)
     /// <summary>The option's value in <c>--help</c>.</summary>
     public string Placeholder { get; init; } = "";
 
+    /// <summary>Whether the option stands without a value, and then means <c>true</c>.</summary>
+    public bool IsFlag { get; init; }
+
     /// <summary>Text of the option in <c>--help</c>.</summary>
     public string Help { get; init; } = "";
 

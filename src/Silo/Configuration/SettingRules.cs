@@ -32,6 +32,8 @@ internal static class SettingRules
             ? value
             : throw new FormatException($"must be a number above 0 and at most {MaxWeight}");
 
+    public static bool Flag(string text) => bool.TryParse(text, out var value) ? value : throw new FormatException("must be true or false");
+
     public static string Name(string text) => IsName(text) ? text : throw new FormatException(NameBound);
 
     public static IReadOnlyList<string> BootstrapNodes(string text)

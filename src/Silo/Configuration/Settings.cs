@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
@@ -183,7 +184,16 @@ public static class Settings
         Option = "--region",
         Placeholder = "NAME",
         Default = "local",
-        Help = "region",
+        Help = "region of this node; with the cluster's own membership each region has its own list of nodes",
+    };
+
+    public static readonly Setting<bool> Witness = new("Witness", SettingScope.Node, text => Flag(text.Value))
+    {
+        Option = "--witness",
+        IsFlag = true,
+        Default = "false",
+        Format = isWitness => isWitness ? "true" : "false",
+        Help = "this node holds no keys; it only votes, as a third region beside two",
     };
 
     public static readonly Setting<double> Weight = new("Weight", SettingScope.Node, text => Capacity(text.Value))
@@ -271,9 +281,11 @@ public static class Settings
         Default = "5",
     };
 
-    public static readonly Setting<int> StaleKeySeconds = new("StaleKeySeconds", SettingScope.Both, Integer(15, 365 * 24 * 60 * 60))
+    /// <summary>Zero stands for <c>auto</c>, which depends on whether the database has several regions at the time.</summary>
+    public static readonly Setting<int> StaleKeySeconds = new("StaleKeySeconds", SettingScope.Both, text => text.Value == "auto" ? 0 : Integer(15, 365 * 24 * 60 * 60)(text))
     {
-        Default = "300",
+        Default = "auto",
+        Format = seconds => seconds == 0 ? "auto" : seconds.ToString(CultureInfo.InvariantCulture),
     };
 
     public static readonly Setting<LogLevel> LogLevel = new("LogLevel", SettingScope.Both, text => Level(text.Value))
@@ -297,7 +309,7 @@ public static class Settings
     public static readonly IReadOnlyList<Setting> All =
     [
         Nodes, Data, Node, Membership, Bootstrap, Join, TokenFile, InsecureNetwork, Advertise, Http, AllowedHosts, SiloPort, GatewayPort, ClusterPort, Region, Weight, ClusterId,
-        TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
+        Witness, TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
         SagaRetentionHours, DeadNodeMinutes, StaleKeySeconds, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
     ];

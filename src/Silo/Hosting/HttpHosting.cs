@@ -27,17 +27,17 @@ public static class HttpHosting
         ArgumentNullException.ThrowIfNull(connections);
         var certificate = options.TlsCertificate is { } path ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System) : null;
         builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
-        GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections));
+        GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
 
     /// <summary>Adds the services of the routes, which belong to the host of a node.</summary>
-    public static void AddHttpRoutes(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections)
+    public static void AddHttpRoutes(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections, Func<bool>? hasRegions = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(connections);
         builder.Services.AddRouting();
-        builder.Services.AddGrainDbApi(ApiOptionsOf(options, connections));
+        builder.Services.AddGrainDbApi(ApiOptionsOf(options, connections, hasRegions));
     }
 
     public static void MapHttp(this WebApplication application, ServerOptions options)
@@ -62,12 +62,12 @@ public static class HttpHosting
             application.RequirePermissions();
     }
 
-    private static ApiOptions ApiOptionsOf(ServerOptions options, HttpConnections connections) => new()
+    private static ApiOptions ApiOptionsOf(ServerOptions options, HttpConnections connections, Func<bool>? hasRegions) => new()
     {
         MaxValueBytes = options.MaxValueBytes,
         RequiresKeys = options.RequiresKeys,
         HasOpenProbes = options.HasOpenProbes,
-        MaxKeyAge = options.MaxKeyAge,
+        MaxKeyAge = () => options.MaxKeyAge(hasRegions?.Invoke() == true),
         Stopping = connections.Closed,
         EffectiveConfiguration = options.Values.Shown().ToDictionary(),
     };

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Links;
 using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
@@ -30,7 +31,7 @@ internal static class NodeHost
         builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
         var routes = new HostRoutes(front.ServeAsync, front.StopAsync);
         builder.Services.AddSingleton(routes).AddSingleton<IServer>(routes);
-        builder.AddHttpRoutes(options, front.Connections);
+        builder.AddHttpRoutes(options, front.Connections, hasRegions: () => plan.Regions?.Nodes.Count > 0);
         var application = builder.Build();
         routes.Enter(application);
         application.MapHttp(options);
@@ -67,6 +68,8 @@ internal static class NodeHost
             .AddActivityPropagation()
             .AddDashboard(dashboard => dashboard.HideTrace = true)
             .AddGrainDbNode(plan.Node, StorageFor(plan, options)));
+        if (plan.Regions is { } regions)
+            builder.Services.AddRegionLinks(regions);
         builder.Services.ShareDashboardAssets();
     }
 }

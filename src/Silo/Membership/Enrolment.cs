@@ -15,7 +15,7 @@ namespace GrainDb.Silo.Membership;
 /// <summary>
 /// Provides a starting node with a valid certificate: the one that it has, one that it signs itself as the first node, or one for its join token. A newcomer
 /// (1) asks an address of <c>--join</c> for the cluster's authority, (2) compares it with the fingerprint in its token, and only then (3) sends the token and a
-/// public key, over a connection that this authority vouches for.
+/// public key, over a connection that this authority vouches for. (4) If the group of another region has admitted it, it asks whether it founds its own region.
 /// </summary>
 internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterDirectory directory, TimeProvider time, ILogger logger)
 {
@@ -25,11 +25,19 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
     private static readonly TimeSpan ComplaintInterval = TimeSpan.FromSeconds(30);
 
     private readonly NameWait _name = new(time);
+    private TimeBudget _untilComplaint = new(time, TimeSpan.FromSeconds(2));
 
     /// <summary>Waits as long as no node of the cluster answers.</summary>
     /// <exception cref="StartRefusedException">The node cannot join with these settings.</exception>
     public async Task<NodeCertificate> RunAsync(CancellationToken stopping)
     {
+        var stored = directory.HasJoined ? directory.Founding?.Record.Region ?? directory.Origin?.Region : null;
+        if (stored is not null && options.GivenRegion is { } given && given != stored)
+        {
+            throw new StartRefusedException($"{Settings.Region.Option} {given}: node {self.Node} belongs to region {stored}, and cannot change it. "
+                + "Remove the node from the database, and let a new one join");
+        }
+
         if (await TryFoundAsync(stopping) is { } first)
             return first;
         var known = directory.Certificate;
@@ -39,7 +47,6 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
             return known;
         if (options.TokenFile is null || (options.Join.Count == 0 && known is null))
             throw new StartRefusedException(WhyNot(options, known));
-        var untilComplaint = new TimeBudget(time, TimeSpan.FromSeconds(2));
         while (true)
         {
             var (certificate, problem) = await TryJoinAsync(known is null ? null : directory.Authority, stopping);
@@ -47,13 +54,7 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
                 return valid;
             if (Founding.IsPrepared(options.DataDirectory))
                 problem += $". To be the first node of the database that init prepared here, this node needs no {Settings.Join.Option}, or itself first in it";
-            if (untilComplaint.IsOver)
-            {
-                untilComplaint = new TimeBudget(time, ComplaintInterval);
-                MembershipLog.WaitingToJoin(logger, problem);
-            }
-
-            await Task.Delay(Pause, time, stopping);
+            await PauseAsync(problem, stopping);
         }
     }
 
@@ -68,11 +69,24 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
             : $"node {options.Name} belongs to no cluster: run `graindb init` for a new database, or give {join}, or {Settings.Membership.Option}";
     }
 
+    private Task PauseAsync(string problem, CancellationToken stopping)
+    {
+        if (_untilComplaint.IsOver)
+        {
+            _untilComplaint = new TimeBudget(time, ComplaintInterval);
+            MembershipLog.WaitingToJoin(logger, problem);
+        }
+
+        return Task.Delay(Pause, time, stopping);
+    }
+
     /// <summary>Null unless this is the first node of a group. A node that is told to join another one is not, although it may have a copy of what <c>init</c> made.</summary>
     private async Task<NodeCertificate?> TryFoundAsync(CancellationToken stopping)
     {
         if (Founding.IsPrepared(options.DataDirectory) && !directory.HasJoined && !Founding.HasData(options.NodeDirectory) && await IsFirstToJoinAsync(stopping))
         {
+            if (options.IsWitness)
+                throw new StartRefusedException($"{Settings.Witness.Option}: a witness holds no keys, so it cannot be the first node of a database");
             await RefuseSecondDatabaseAsync(stopping);
             Founding.TryClaim(options.DataDirectory, directory);
         }
@@ -85,9 +99,10 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
                 + $"Only one node runs init or migrate-membership; to join the other cluster, delete {directory.Path}. If this is that node, replace the old token");
         }
 
-        var founder = firstKey is null ? null : self.Node;
-        directory.Founding = new FoundingFile(record with { Founder = founder }, firstKey);
-        (directory.Authority, directory.FirstKey, directory.Origin) = (record.Authority.Certificate + "\n", firstKey, new Origin(founder));
+        if (firstKey is not null)
+            record = record with { Founder = self.Node, Region = record.Region ?? options.Region, FirstRegion = record.Region ?? options.Region };
+        (directory.Founding, directory.Claim) = (new FoundingFile(record, firstKey), null);
+        (directory.Authority, directory.FirstKey, directory.Origin) = (record.Authority.Certificate + "\n", firstKey, new Origin(record.Founder, record.Region));
         using var key = Authority.NewKey();
         return directory.Certificate = NodeCertificate.Of(record.Authority.Issue(self.Node, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, time.GetUtcNow()), key);
     }
@@ -128,13 +143,15 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
         if (ownAuthority is not null && Authority.FingerprintOf(ownAuthority) != token.Fingerprint)
             throw new StartRefusedException($"{Settings.TokenFile.Option} {options.TokenFile}: the token is of another cluster than {directory.Path}");
         using var anybody = ClusterClient.Unchecked();
-        var addresses = options.Join.Union((directory.Addresses ?? []).Select(entry => entry.Address), StringComparer.Ordinal).Where(address => address != self.Address).ToList();
+        var region = ownAuthority is null ? options.GivenRegion : directory.Origin?.Region;
+        var near = (directory.Addresses ?? []).Where(entry => entry.Region is null || entry.Region == region).Select(entry => entry.Address);
+        var addresses = options.Join.Union(near, StringComparer.Ordinal).Where(address => address != self.Address).ToList();
         var answers = await Task.WhenAll(addresses.Select(address => anybody.TryAsync(address, Calls.Authority, "", stopping)));
         var problems = new List<string>();
         foreach (var (address, (authority, silence)) in addresses.Zip(answers))
         {
             var (certificate, problem) = authority is null ? (null, silence)
-                : IsNamedBy(token, authority) ? await TryJoinAsync(address, authority, token, stopping)
+                : IsNamedBy(token, authority) ? await TryJoinAsync(self with { Region = region }, address, authority, token, stopping)
                 : (null, "it is of another cluster than the token");
             if (certificate is not null)
                 return (certificate, "");
@@ -146,18 +163,48 @@ internal sealed class Enrolment(SingleNodeOptions options, Sender self, ClusterD
         return (null, problems.Count == 0 ? $"{Settings.Join.Option} names no other node" : string.Join("; ", problems));
     }
 
-    private async Task<(NodeCertificate? Certificate, string Problem)> TryJoinAsync(string address, string authority, JoinToken token, CancellationToken stopping)
+    private async Task<(NodeCertificate? Certificate, string Problem)> TryJoinAsync(Sender sender, string address, string authority, JoinToken token, CancellationToken stopping)
     {
         using var key = Authority.NewKey();
         using var cluster = ClusterClient.Of(new ClusterTrust(authority), own: null);
-        var (answer, problem) = await cluster.TryAsync(address, Calls.Join, new(self, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, token.Text), stopping);
+        var (answer, problem) = await cluster.TryAsync(address, Calls.Join, new(sender, key.ExportSubjectPublicKeyInfo(), options.CertificateHosts, token.Text), stopping);
         if (answer is null || !_name.IsDone(answer.Verdict))
             return (null, answer?.Verdict.Reason ?? problem);
+        var (certificate, region) = (NodeCertificate.Of(answer.Certificate!, key), answer.Region is null ? null : sender.Region ?? answer.Region);
+        var founding = region != answer.Region && !directory.HasJoined ? await ClaimAsync(region!, answer, new ClusterTrust(authority), certificate, stopping) : null;
 
         // Only the certificate that the fingerprint vouches for is kept, not what else the text may contain.
         using var vouched = X509Certificate2.CreateFromPem(authority);
-        (directory.Authority, directory.Origin, directory.Addresses) = (vouched.ExportCertificatePem() + "\n", new Origin(answer.Founder), answer.Addresses);
-        return (directory.Certificate = NodeCertificate.Of(answer.Certificate!, key), "");
+        (directory.Authority, directory.Origin, directory.Addresses) = (vouched.ExportCertificatePem() + "\n", new Origin(answer.Founder, region), answer.Addresses);
+        if (founding is null)
+        {
+            directory.Claim = null;
+            return (directory.Certificate = certificate, "");
+        }
+
+        directory.Founding = new FoundingFile(founding, FirstKey: null);
+        MembershipLog.FoundsRegion(logger, region!);
+        return (await TryFoundAsync(stopping), "");
+    }
+
+    /// <summary>Asks one node of the first region and one of this node's own, until either has an answer from its leader.</summary>
+    /// <returns>The first value of the region's group if this node founds it; otherwise null.</returns>
+    private async Task<ClusterRecord?> ClaimAsync(string region, CertificateAnswer admission, ClusterTrust trust, NodeCertificate certificate, CancellationToken stopping)
+    {
+        var claim = directory.Claim = new RegionClaim(region, self.Node, directory.Claim?.Id ?? Guid.NewGuid());
+        var deciders = admission.Addresses!.Where(entry => entry.Node != self.Node && (entry.Region == region || entry.Region == admission.FirstRegion)).ToList();
+        using var cluster = ClusterClient.Of(trust, () => certificate);
+        while (true)
+        {
+            var asked = deciders.Shuffle().DistinctBy(entry => entry.Region, StringComparer.Ordinal).Select(entry => cluster.TryAsync(entry.Address, Calls.Claim, claim, stopping));
+            await foreach (var done in Task.WhenEach(asked))
+            {
+                if ((await done).Answer is { } answer && _name.IsDone(answer.Verdict))
+                    return answer.Founding;
+            }
+
+            await PauseAsync($"no group of region {region} answers, and neither does that of region {admission.FirstRegion}, which founds new regions", stopping);
+        }
     }
 
     private static bool IsNamedBy(JoinToken token, string authority)

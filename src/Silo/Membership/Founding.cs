@@ -13,7 +13,7 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a membership group begins. Each prepares one file with a new
+/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a database's first membership group begins. Each prepares one file with a new
 /// authority and a first token, and puts it in place by a rename at its end. So after a crash the command can be repeated.
 /// </summary>
 internal static class Founding
@@ -28,8 +28,9 @@ internal static class Founding
     {
         var configuration = ConfigurationSources.Load(where);
         var data = ServerOptionsReader.Read(configuration, where.Settings, Settings.Data);
+        var region = where.Settings.ContainsKey(Settings.Region.Key) ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Region) : null;
         if (isMigration)
-            Migrate(data, ServerOptionsReader.Read(configuration, where.Settings, Settings.Node), output, time);
+            Migrate(data, ServerOptionsReader.Read(configuration, where.Settings, Settings.Node), output, time, region);
         else
             Init(data, output, time);
     }
@@ -56,9 +57,9 @@ internal static class Founding
         output.WriteLine("Start each other one:  graindb --node NAME --advertise ADDRESS --join FIRST-ADDRESS --token-file FILE");
     }
 
-    /// <summary>Makes a stopped node of an existing database the first of a new group.</summary>
+    /// <summary>Makes a stopped node of an existing database the first of a new group. Without a region that group takes the nodes of all regions.</summary>
     /// <exception cref="StartRefusedException">The node has no database, or is in a group.</exception>
-    public static void Migrate(string data, string node, TextWriter output, TimeProvider time)
+    public static void Migrate(string data, string node, TextWriter output, TimeProvider time, string? region = null)
     {
         var directory = Path.Combine(data, node);
         if (!HasData(directory))
@@ -68,7 +69,8 @@ internal static class Founding
         if (cluster.HasJoined)
             throw new StartRefusedException($"migrate-membership: node {node} already uses the cluster's own membership ({cluster.Path})");
         cluster.Create();
-        cluster.Founding = Prepare(data, firstKey: null, time);
+        var prepared = Prepare(data, firstKey: null, time);
+        cluster.Founding = prepared with { Record = prepared.Record with { Region = region, FirstRegion = region } };
         Describe(data, output);
         output.WriteLine($"Start node {node} without --membership and --bootstrap. Give the others --join and --token-file in their place.");
     }

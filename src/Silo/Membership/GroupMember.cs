@@ -40,15 +40,17 @@ internal sealed class GroupMember : IAsyncDisposable
 
     private GroupMember(SingleNodeOptions options, Sender self, DirectoryLock held, NodeCertificate certificate, TimeProvider time, ILoggerFactory logging)
     {
-        (_options, Self, _lock, _certificate, _time, _logger) = (options, self, held, certificate, time, logging.CreateLogger<GroupMember>());
+        (_options, _lock, _certificate, _time, _logger) = (options, held, certificate, time, logging.CreateLogger<GroupMember>());
         Directory = new ClusterDirectory(options.ClusterDirectory);
+        Self = self with { Region = Directory.Origin?.Region };
         Trust = new ClusterTrust(Directory.Authority ?? throw new StartRefusedException($"{Directory.Path} lacks ca.pem; copy it from another node"));
-        _addresses = new AddressBook(new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds()), Directory.Addresses ?? []);
+        _addresses = new AddressBook(new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), Self.Region), Directory.Addresses ?? []);
         _client = ClusterClient.Of(Trust, () => _certificate);
         _transport = new GroupTransport(_client, _addresses);
         _port = new ClusterPort(Trust, () => _certificate, logging);
         Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, time, _logger);
         Link = new LeaderLink(Greet, options.Join, _addresses, _client, time, _logger);
+        Regions = new OtherRegions(Greet, options.Join, _addresses, _client, (to, token) => ClusterClient.OpenLinkAsync(Trust, () => _certificate, to, token), time);
     }
 
     public Sender Self { get; }
@@ -62,6 +64,8 @@ internal sealed class GroupMember : IAsyncDisposable
     public GroupReplica Replica { get; }
 
     public LeaderLink Link { get; }
+
+    public OtherRegions Regions { get; }
 
     /// <summary>The silo for which greetings vouch; null while none runs.</summary>
     public string? Silo { get; set; }
@@ -132,6 +136,9 @@ internal sealed class GroupMember : IAsyncDisposable
         _port.MapOpen(Calls.Authority, _ => Task.FromResult(authority));
         _port.MapOpen(Calls.Join, ForwardJoinAsync);
         _port.Map(Calls.Greet, AnswerAsync);
+        _port.Map(Calls.Admit, order => PassOnAsync(Calls.Certify, order with { Token = order.Token ?? "" }));
+        _port.Map(Calls.Claim, claim => PassOnAsync(Calls.Found, claim));
+        _port.MapLinks(() => Regions.Listener);
         _port.Map(Calls.Promise, request => Task.FromResult(Replica.Value?.Promise(request)));
         _port.Map(Calls.Append, request => Task.FromResult(Replica.Value?.Append(request)));
         _port.Map(Calls.Fetch, request => Task.FromResult(Replica.Value?.Fetch(request)));
@@ -141,13 +148,19 @@ internal sealed class GroupMember : IAsyncDisposable
         MapLeader(Calls.WriteRow, (leader, write) => leader.WriteRowAsync(write));
         MapLeader(Calls.Enter, (leader, entrance) => leader.EnterAsync(entrance));
         MapLeader(Calls.Certify, (leader, order) => leader.CertifyAsync(order));
+        MapLeader(Calls.Found, (leader, claim) => leader.DecideClaimAsync(claim));
         MapLeader<TokenChange, JoinTokenInfo[]>(Calls.Tokens, (leader, change) => leader.ChangeTokensAsync(change));
         await _port.StartAsync(new IPEndPoint(_options.Advertise, new Uri($"https://{Self.Address}").Port));
+        Regions.Tick(StateOf, _ending.Token); // the silo must know the other regions from its start
         _running = Task.WhenAll(Task.Run(() => Link.RunAsync(_ending.Token)), Task.Run(TickAsync), Task.Run(KeepRenewingAsync));
     }
 
     private void MapLeader<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<GroupLeader, TRequest, Task<TAnswer?>> answer)
         where TAnswer : class => _port.Map(call, request => Replica.Leader is { } leader ? answer(leader, request) : Task.FromResult<TAnswer?>(null));
+
+    /// <summary>A node without a leader says so at once, and the caller asks another node.</summary>
+    private Task<TAnswer?> PassOnAsync<TRequest, TAnswer>(Call<TRequest, TAnswer> call, TRequest request)
+        where TAnswer : class => Link.AskAsync(call, request, TimeSpan.Zero, CancellationToken.None);
 
     /// <summary>A copy of a running node's directory has that node's replica id, and would vote a second time. The original is where the copy last saw itself.</summary>
     private async Task RefuseCopyAsync()
@@ -163,8 +176,11 @@ internal sealed class GroupMember : IAsyncDisposable
     {
         try
         {
-            return Interlocked.Increment(ref _joins) > MaxJoinsAtOnce ? null
-                : await Link.AskAsync(Calls.Certify, order with { Token = order.Token ?? "" }, LeaderPatience, CancellationToken.None);
+            if (Interlocked.Increment(ref _joins) > MaxJoinsAtOnce)
+                return null;
+            order = order with { Token = order.Token ?? "" };
+            var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None);
+            return answer?.Verdict == Verdict.BadToken ? await Regions.AdmitAsync(order) : answer;
         }
         finally
         {
@@ -174,11 +190,12 @@ internal sealed class GroupMember : IAsyncDisposable
 
     private Greeting Greet() => new(Self, Replica.Value?.Replica.Id, Silo, KnownVersion: null, _addresses.Entries, _addresses.Digest);
 
+    /// <summary>A node of another region only exchanges addresses. It gets no vote here, and does not take this node for its leader.</summary>
     private async Task<GreetingAnswer?> AnswerAsync(Greeting greeting)
     {
         if (greeting.Addresses is { } known)
             _addresses.Merge(known);
-        var version = Replica.Leader is { } leader ? await leader.HearAsync(greeting) : null;
+        var version = Replica.Leader is { } leader && !_addresses.IsFar(greeting.Sender.Region) ? await leader.HearAsync(greeting) : null;
         return new GreetingAnswer(Self, version, greeting.Digest == _addresses.Digest ? null : _addresses.Entries);
     }
 
@@ -191,6 +208,7 @@ internal sealed class GroupMember : IAsyncDisposable
             timer.Period = Link.IsLeaderKnown ? TickInterval : TickInterval / 4;
             try
             {
+                Regions.Tick(StateOf, _ending.Token);
                 await Replica.TickAsync(Link.IsLeaderKnown, StateOf);
                 if (_addresses.Entries is var entries && entries != saved)
                     (Directory.Addresses, saved) = (entries, entries);

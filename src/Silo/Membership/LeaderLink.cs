@@ -8,7 +8,7 @@ namespace GrainDb.Silo.Membership;
 
 /// <summary>
 /// A node's way to the leader of the membership group, which may be the node itself. The node greets the leader without pause: that is its heartbeat, and the
-/// answer tells it at once when the table changes. While it has no leader, it greets all nodes that it knows and all addresses of <c>--join</c>.
+/// answer tells it at once when the table changes. While it has no leader, it greets all nodes of its region and all addresses of <c>--join</c>.
 /// </summary>
 /// <param name="greet">Makes a greeting for an answer at once, with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
@@ -86,7 +86,7 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
         _problems.Clear();
         while (true)
         {
-            foreach (var address in addresses.Entries.Select(entry => entry.Address).Concat(seeds).Where(address => !asking.ContainsKey(address)))
+            foreach (var address in addresses.Near.Select(entry => entry.Address).Concat(seeds).Where(address => !asking.ContainsKey(address)))
                 asking.Add(address, GreetAsync(address, null, stopping));
             var pause = Task.Delay(SearchInterval, time, stopping);
             while (asking.Count > 0 && await Task.WhenAny([pause, .. asking.Values]) != pause)
@@ -116,7 +116,9 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
         if (last is not null)
             greeting = greeting with { KnownVersion = last.Version, Addresses = last.HasSameAddresses ? null : greeting.Addresses };
         var (answer, problem) = await client.TryAsync(address, Calls.Greet, greeting, stopping);
-        _problems[address] = answer is null ? problem : $"node {answer.Sender.Node} answers";
+        _problems[address] = answer is null ? problem
+            : addresses.IsFar(answer.Sender.Region) ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
+            : $"node {answer.Sender.Node} answers";
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
         return answer is { Version: { } version } ? new Found(answer.Sender.Node, answer.Sender.Address, version, answer.Addresses is null, time.GetTimestamp()) : null;

@@ -17,13 +17,19 @@ internal static class MemberSilo
 
     /// <summary>
     /// Completes the plan of a node. The founder is the only bootstrap node, and only until it has created the database. If it comes back with an empty disk,
-    /// it joins like any other node.
+    /// it joins like any other node. The founder of a further region is not that founder, and has no first key.
     /// </summary>
     public static NodePlan Complete(this GroupMember member, NodePlan plan)
     {
         var founder = member.Directory.Origin?.Founder;
         plan.Node.BootstrapNodes = [founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder];
-        return plan with { ClusterId = Settings.ClusterId.Default!, AddMembership = silo => Add(silo, member) }; // certificates tell clusters apart
+        plan.Node.Region = member.Self.Region ?? plan.Node.Region;
+        return plan with
+        {
+            ClusterId = Settings.ClusterId.Default!, // certificates tell clusters apart
+            AddMembership = silo => Add(silo, member),
+            Regions = member.Self.Region is null ? null : member.Regions,
+        };
     }
 
     private static void Add(ISiloBuilder silo, GroupMember member)

@@ -1,8 +1,8 @@
 namespace GrainDb.Silo.Membership.Files;
 
 /// <summary>
-/// Where the other nodes are. Nodes pass these addresses on whenever they greet each other, and need no leader for that. So they find each other after all
-/// have moved, if each is told of one. The entry with the higher stamp wins, and a node alone makes its own entry.
+/// Where the other nodes of all regions are. Nodes pass these addresses on whenever they greet each other, and need no leader for that. So they find each other after all
+/// have moved, if each is told of one. The entry with the higher stamp wins, and only the node itself changes its entry.
 /// </summary>
 internal sealed class AddressBook
 {
@@ -12,13 +12,14 @@ internal sealed class AddressBook
     private readonly Lock _gate = new();
     private readonly string _node;
     private readonly string _address;
+    private readonly string? _region;
     private volatile NodeAddress[] _entries;
 
     /// <param name="own">This node. Its stamp is raised if the book needs that.</param>
     /// <param name="known">What it knew when it last ran.</param>
     public AddressBook(NodeAddress own, IEnumerable<NodeAddress> known)
     {
-        (_node, _address, _entries) = (own.Node, own.Address, []);
+        (_node, _address, _region, _entries) = (own.Node, own.Address, own.Region, []);
         Merge(known.Any(entry => entry.Node == own.Node) ? known : known.Append(own));
     }
 
@@ -27,6 +28,12 @@ internal sealed class AddressBook
 
     /// <summary>Differs between two books with different entries, so that equal ones need not be sent.</summary>
     public long Digest => _entries.Aggregate(0L, (digest, entry) => unchecked((digest * 1_000_003) + entry.Stamp));
+
+    /// <summary>The nodes of this node's group.</summary>
+    public IEnumerable<NodeAddress> Near => _entries.Where(entry => !IsFar(entry.Region));
+
+    /// <summary>Whether a node that names this region belongs to another group.</summary>
+    public bool IsFar(string? region) => region is not null && _region is not null && region != _region;
 
     public string? Find(string node) => Array.Find(_entries, entry => entry.Node == node)?.Address;
 
@@ -46,7 +53,7 @@ internal sealed class AddressBook
 
     private NodeAddress Newest(IEnumerable<NodeAddress> ofOneNode)
     {
-        var newest = ofOneNode.OrderBy(entry => entry.Stamp).ThenBy(entry => entry.Address, StringComparer.Ordinal).Last();
-        return newest.Node == _node && newest.Address != _address ? new NodeAddress(_node, _address, newest.Stamp + 1) : newest;
+        var newest = ofOneNode.OrderBy(entry => entry.Stamp).ThenBy(entry => entry.Address, StringComparer.Ordinal).ThenBy(entry => entry.Region, StringComparer.Ordinal).Last();
+        return newest.Node == _node && (newest.Address, newest.Region) != (_address, _region) ? new NodeAddress(_node, _address, newest.Stamp + 1, _region) : newest;
     }
 }

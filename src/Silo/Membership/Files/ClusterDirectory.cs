@@ -68,6 +68,9 @@ internal sealed class ClusterDirectory(string path)
     /// <summary>It exists only on the first node, until the group has its first value.</summary>
     public FoundingFile? Founding { get => Read(FoundingName, FileJson.Default.FoundingFile); set => Write(FoundingName, value, FileJson.Default.FoundingFile); }
 
+    /// <summary>It exists only while a new node asks whether it founds its region.</summary>
+    public RegionClaim? Claim { get => Read("claim.json", FileJson.Default.RegionClaim); set => Write("claim.json", value, FileJson.Default.RegionClaim); }
+
     /// <summary>Whether the node has joined a group, or begins one.</summary>
     public bool HasJoined => Files.FileExists(In(FoundingName)) || Files.FileExists(In(Configuration.SingleNodeOptions.CertificateFile));
 
@@ -121,6 +124,7 @@ internal sealed class ClusterDirectory(string path)
 [JsonSerializable(typeof(ClusterRecord))]
 [JsonSerializable(typeof(FoundingFile))]
 [JsonSerializable(typeof(Origin))]
+[JsonSerializable(typeof(RegionClaim))]
 [JsonSerializable(typeof(NodeAddress[]))]
 [JsonSerializable(typeof(ReplicaIdentity))]
 [JsonSerializable(typeof(ApiKey))]

@@ -13,7 +13,22 @@ namespace GrainDb.Silo.Membership.Files;
 internal sealed record ClusterRecord(int Format, string? Founder, Authority Authority, IReadOnlyList<StoredToken> Tokens, MembershipTableContent Table)
 {
     public const int CurrentFormat = 1;
+
+    /// <summary>The region of the group's nodes. A group without one takes nodes of all regions, and is the only group of its database.</summary>
+    public string? Region { get; init; }
+
+    /// <summary>The region whose group decides who founds the groups of further regions.</summary>
+    public string? FirstRegion { get; init; }
+
+    /// <summary>In the record of the first region: the founders of all further regions. None is ever taken out.</summary>
+    public IReadOnlyList<RegionClaim>? Claims { get; init; }
 }
+
+/// <summary>A node's claim to found the group of a region.</summary>
+/// <param name="Region">The region.</param>
+/// <param name="Node">The node.</param>
+/// <param name="Id">The node stores it before it asks, and deletes it before the group begins. So no other disk has it, and it founds at most one group.</param>
+internal sealed record RegionClaim(string Region, string Node, Guid Id);
 
 /// <summary>What a group begins with.</summary>
 /// <param name="Record">Its first value.</param>
@@ -24,11 +39,13 @@ internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey);
 /// <param name="Node">The node.</param>
 /// <param name="Address"><c>HOST:PORT</c>.</param>
 /// <param name="Stamp">Chosen by the node itself, higher for each new address.</param>
-internal sealed record NodeAddress(string Node, string Address, long Stamp);
+/// <param name="Region">The region of its group; null if that has none.</param>
+internal sealed record NodeAddress(string Node, string Address, long Stamp, string? Region = null);
 
 /// <summary>What a node is told when it joins.</summary>
 /// <param name="Founder">As in the <see cref="ClusterRecord"/>.</param>
-internal sealed record Origin(string? Founder);
+/// <param name="Region">Likewise.</param>
+internal sealed record Origin(string? Founder, string? Region = null);
 
 /// <summary>The identity of a node's replica of the <see cref="ClusterRecord"/>.</summary>
 /// <param name="Id">Belongs to one set of files, and is never used again.</param>

@@ -26,14 +26,13 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private static readonly Verdict BadToken = new(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
-
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Lock _gate = new(); // guards the roll and the two fields after it
     private readonly Roll _roll = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (string Silo, long Since)? _writer;
     private volatile ClusterRecord? _record;
+    private volatile Func<string, NodeState?> _stateOf = _ => null;
     private Timestamp _version;
     private long _ticked = time.GetTimestamp();
     private Task _burying = Task.CompletedTask;
@@ -46,7 +45,7 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
     public void Tick(Func<string, NodeState?> stateOf)
     {
         var passed = time.GetElapsedTime(_ticked);
-        _ticked = time.GetTimestamp();
+        (_ticked, _stateOf) = (time.GetTimestamp(), stateOf);
         if (!value.IsConfirmed)
             return;
         lock (_gate)
@@ -102,7 +101,7 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
     public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order)
     {
         if (order.Token is not null && _record is { } known && value.IsConfirmed && !IsValid(known, order.Token))
-            return new CertificateAnswer(BadToken); // anybody can send this, so it must not take a turn
+            return new CertificateAnswer(Verdict.BadToken); // anybody can send this, so it must not take a turn
         if (await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null)) is not { } verdict)
             return null;
         if (verdict.Kind != VerdictKind.Done)
@@ -112,13 +111,16 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
             var certificate = _record!.Authority.Issue(order.Sender.Node, order.PublicKey, order.Hosts, time.GetUtcNow());
             if (order.Token is { } token)
                 MembershipLog.Admitted(logger, order.Sender.Node, JoinToken.Parse(token)!.Id);
-            return new CertificateAnswer(verdict, certificate, _record.Founder, addresses.Entries);
+            return new CertificateAnswer(verdict, certificate, _record.Founder, addresses.Entries, _record.Region, _record.FirstRegion);
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
             return new CertificateAnswer(new Verdict(VerdictKind.Refused, $"no certificate can be made for this key and these host names: {exception.Message}"));
         }
     }
+
+    /// <summary>Tells a newcomer whether it founds the group of its region.</summary>
+    public Task<ClaimAnswer?> DecideClaimAsync(RegionClaim claim) => DecideAsync(record => RegionRules.Decide(record, claim, addresses.Entries));
 
     /// <summary>Requests under way may still use the semaphore. It needs no disposal while nobody asks for its wait handle.</summary>
     public void Dispose()
@@ -127,11 +129,20 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
             _changed.TrySetResult();
     }
 
+    /// <summary>A new name goes into the address book at once, so that the next newcomer cannot take it for another region.</summary>
     private Verdict Admit(ClusterRecord record, CertificateOrder order)
     {
         if (!IsValid(record, order.Token!))
-            return BadToken;
-        return SettingRules.IsName(order.Sender.Node) ? _roll.FindRival(order.Sender) ?? Verdict.Done : new Verdict(VerdictKind.Refused, "the node's name is invalid");
+            return Verdict.BadToken;
+        var sender = order.Sender;
+        if (!SettingRules.IsName(sender.Node))
+            return new Verdict(VerdictKind.Refused, "the node's name is invalid");
+        var known = Array.Find(addresses.Entries, entry => entry.Node == sender.Node);
+        if ((RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _roll.FindRival(sender)) is { } objection)
+            return objection;
+        if (known is null && record.Region is not null)
+            addresses.Merge([new NodeAddress(sender.Node, sender.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), sender.Region ?? record.Region)]);
+        return Verdict.Done;
     }
 
     private bool IsValid(ClusterRecord record, string text) =>

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Silo.Membership.Files;
 
 namespace GrainDb.Silo.Membership.Wire;
 
@@ -17,6 +18,9 @@ internal sealed record Call<TRequest, TAnswer>(string Path, double Seconds)
 /// <summary>All requests to a cluster port. docs/protocols/membership.md tells who sends them.</summary>
 internal static class Calls
 {
+    /// <summary>The path and the protocol of the request that turns a connection into a link between two regions.</summary>
+    public const string LinkPath = "/1/link", LinkProtocol = "graindb-link";
+
     // For anybody. The first one answers the authority's certificate.
     public static readonly Call<string, string> Authority = new("/1/authority", 5);
     public static readonly Call<CertificateOrder, CertificateAnswer> Join = new("/1/join", 8);
@@ -29,7 +33,13 @@ internal static class Calls
     public static readonly Call<SnapshotChunk, SnapshotAnswer> Snapshot = new("/1/snapshot", 5);
     public static readonly Call<ReleaseNotice, ReleaseNotice> Release = new("/1/release", 1);
 
+    // To any node of another region. It passes the last two on to its leader.
+    public static readonly Call<Greeting, GreetingAnswer> GreetFar = Greet with { Seconds = 4 };
+    public static readonly Call<CertificateOrder, CertificateAnswer> Admit = new("/1/admit", 5);
+    public static readonly Call<RegionClaim, ClaimAnswer> Claim = new("/1/claim", 5);
+
     // To the leader.
+    public static readonly Call<RegionClaim, ClaimAnswer> Found = new("/1/found", 2);
     public static readonly Call<TableRead, TableAnswer> ReadTable = new("/1/table", 2);
     public static readonly Call<RowWrite, Verdict> WriteRow = new("/1/row", 2);
     public static readonly Call<Entrance, Verdict> Enter = new("/1/enter", 2);

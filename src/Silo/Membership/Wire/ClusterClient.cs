@@ -2,7 +2,11 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
+using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Membership.Wire;
@@ -15,6 +19,7 @@ internal sealed class ClusterClient : IDisposable
 {
     private const int MaxAnswerBytes = 8 << 20;
     private const int MaxAttempts = 8;
+    private const int MaxHeadBytes = 1024;
 
     /// <summary>Attempts to connect overlap, because TCP repeats its first packet only after a second.</summary>
     private static readonly TimeSpan AttemptPace = TimeSpan.FromMilliseconds(125);
@@ -27,7 +32,7 @@ internal sealed class ClusterClient : IDisposable
         UseProxy = false,
         AllowAutoRedirect = false,
         ActivityHeadersPropagator = null,
-        ConnectCallback = ConnectAsync,
+        ConnectCallback = (context, cancellationToken) => ConnectAsync(context.DnsEndPoint, cancellationToken),
         ConnectTimeout = TimeSpan.FromSeconds(10),
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), // before the other side closes it
     })
@@ -36,20 +41,46 @@ internal sealed class ClusterClient : IDisposable
     /// <summary>A client that talks only to nodes of one cluster.</summary>
     /// <param name="trust">The cluster.</param>
     /// <param name="own">This node's present certificate; null for a newcomer.</param>
-    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own)
+    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own) => new(TlsOf(trust, own));
+
+    /// <summary>Opens a connection to a node, and upgrades it to a link. The result is the bare TLS stream.</summary>
+    /// <exception cref="IOException">The connection does not come about, another node answers, or the node takes no links now.</exception>
+    public static async Task<Stream> OpenLinkAsync(ClusterTrust trust, Func<NodeCertificate>? own, NodeAddress to, CancellationToken cancellationToken)
     {
-        var tls = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, errors) => ClusterTrust.Accepts(errors) };
-        if (own is not null)
-            tls.LocalCertificateSelectionCallback = (_, _, _, _, _) => own().Certificate;
-        trust.Apply(tls);
-        return new ClusterClient(tls);
+        var (url, tls) = (new Uri($"https://{to.Address}"), TlsOf(trust, own));
+        tls.TargetHost = "graindb"; // required, and not compared
+        SslStream? stream = null;
+        try
+        {
+            stream = new SslStream(await ConnectAsync(new DnsEndPoint(url.IdnHost, url.Port), cancellationToken));
+            await stream.AuthenticateAsClientAsync(tls, cancellationToken);
+            if (NodeCertificate.NodeOf((X509Certificate2)stream.RemoteCertificate!) is var other && other != to.Node)
+                throw new IOException($"node {other} answers at {to.Address}, not node {to.Node}");
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"GET {Calls.LinkPath} HTTP/1.1\r\nHost: graindb\r\nConnection: Upgrade\r\nUpgrade: {Calls.LinkProtocol}\r\n\r\n"), cancellationToken);
+            if (await ReadStatusLineAsync(stream, cancellationToken) is var status && !status.StartsWith("HTTP/1.1 101 ", StringComparison.Ordinal))
+                throw new IOException($"node {to.Node} at {to.Address} takes no link: {status}");
+            var link = stream;
+            stream = null;
+            return link;
+        }
+        catch (Exception exception) when (exception is SocketException or TimeoutException or AuthenticationException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new IOException($"node {to.Node} at {to.Address}: {exception.Message}", exception);
+        }
+        finally
+        {
+            if (stream is not null)
+                await stream.DisposeAsync();
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // leaves the socket's thread
+        }
     }
 
     /// <summary>A client that believes any server. It may only ask for the authority, which the caller checks by its fingerprint.</summary>
     public static ClusterClient Unchecked() => new(new SslClientAuthenticationOptions
     {
         RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
-        CertificateChainPolicy = new() { DisableCertificateDownloads = true, RevocationMode = System.Security.Cryptography.X509Certificates.X509RevocationMode.NoCheck },
+        CertificateChainPolicy = new() { DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck },
     });
 
     /// <summary>Never throws, and continues on the thread pool.</summary>
@@ -81,9 +112,32 @@ internal sealed class ClusterClient : IDisposable
         };
     }
 
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    private static SslClientAuthenticationOptions TlsOf(ClusterTrust trust, Func<NodeCertificate>? own)
     {
-        var addresses = await Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
+        var tls = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, errors) => ClusterTrust.Accepts(errors) };
+        if (own is not null)
+            tls.LocalCertificateSelectionCallback = (_, _, _, _, _) => own().Certificate;
+        trust.Apply(tls);
+        return tls;
+    }
+
+    /// <summary>Reads the head of an answer byte by byte, because the first bytes of the link may follow it at once.</summary>
+    private static async Task<string> ReadStatusLineAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        var head = new byte[MaxHeadBytes];
+        for (var length = 1; length <= head.Length; length++)
+        {
+            await stream.ReadExactlyAsync(head.AsMemory(length - 1, 1), cancellationToken);
+            if (head.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
+                return Encoding.ASCII.GetString(head, 0, Array.IndexOf(head, (byte)'\r'));
+        }
+
+        throw new IOException($"the head of the answer has more than {MaxHeadBytes} bytes");
+    }
+
+    private static async ValueTask<Stream> ConnectAsync(DnsEndPoint endpoint, CancellationToken cancellationToken)
+    {
+        var addresses = await Dns.GetHostAddressesAsync(endpoint.Host, cancellationToken);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var attempts = new List<Task<Socket>>();
         try
@@ -92,7 +146,7 @@ internal sealed class ClusterClient : IDisposable
             {
                 // A name can stand for several nodes, some of them down. Each attempt begins at another one.
                 Random.Shared.Shuffle(addresses);
-                attempts.Add(ConnectAsync([.. addresses], context.DnsEndPoint.Port, over.Token));
+                attempts.Add(ConnectAsync([.. addresses], endpoint.Port, over.Token));
                 await Task.WhenAny([.. attempts, Task.Delay(AttemptPace, over.Token)]);
                 if (attempts.Find(attempt => attempt.IsCompleted) is { } first)
                 {

@@ -5,6 +5,7 @@ using GrainDb.Silo.Trust;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace GrainDb.Silo.Membership.Wire;
@@ -32,6 +33,10 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
     public void MapOpen<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
         where TAnswer : class => _calls.Add(call.Path, (true, context => HandleAsync(context, call, answer)));
 
+    /// <summary>Takes links from other nodes.</summary>
+    /// <param name="listener">Returns the function that serves a link until its end; null while there is none.</param>
+    public void MapLinks(Func<Func<Stream, Task>?> listener) => _calls.Add(Calls.LinkPath, (false, context => UpgradeAsync(context, listener())));
+
     /// <summary>Starts only the server of a web application. Its host would take the signals of the process, and count these requests among those of clients.</summary>
     public async Task StartAsync(IPEndPoint endpoint)
     {
@@ -40,7 +45,7 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (false, Patience, MaxOpenRequestBytes);
-            kestrel.Limits.MaxConcurrentConnections = MaxConnections;
+            (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (MaxConnections, MaxConnections);
             kestrel.Listen(endpoint, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1;
@@ -87,6 +92,29 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
         };
         trust.Apply(tls);
         return tls;
+    }
+
+    /// <summary>After an upgrade Kestrel limits neither the size nor the pace of what it reads. A link has its own rule for silence, so writes get no limit either.</summary>
+    private static async Task UpgradeAsync(HttpContext context, Func<Stream, Task>? serve)
+    {
+        var upgrade = context.Features.GetRequiredFeature<IHttpUpgradeFeature>();
+        if (serve is null || !upgrade.IsUpgradableRequest || context.Request.Headers.Upgrade != Calls.LinkProtocol)
+        {
+            context.Response.StatusCode = serve is null ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status400BadRequest;
+            return;
+        }
+
+        context.Features.GetRequiredFeature<IHttpMinResponseDataRateFeature>().MinDataRate = null;
+        context.Response.Headers.Upgrade = Calls.LinkProtocol;
+        await using var link = new UpgradedStream(await upgrade.UpgradeAsync(), context.Abort);
+        try
+        {
+            await serve(link);
+        }
+        catch (Exception exception) when (exception is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The other node connects again.
+        }
     }
 
     private static async Task HandleAsync<TRequest, TAnswer>(HttpContext context, Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)

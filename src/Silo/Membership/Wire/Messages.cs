@@ -11,7 +11,8 @@ namespace GrainDb.Silo.Membership.Wire;
 /// <param name="Node">Its node.</param>
 /// <param name="Process">Drawn when the process started. It tells two processes of one name apart.</param>
 /// <param name="Address">Its cluster port.</param>
-internal sealed record Sender(string Node, Guid Process, string Address);
+/// <param name="Region">The region of its group; null if that has none. A newcomer names that of <c>--region</c>, if it was given.</param>
+internal sealed record Sender(string Node, Guid Process, string Address, string? Region = null);
 
 /// <summary>A node's heartbeat.</summary>
 /// <param name="Sender">The node.</param>
@@ -57,7 +58,15 @@ internal sealed record CertificateOrder(Sender Sender, byte[] PublicKey, IReadOn
 /// <param name="Certificate">The certificate, as PEM.</param>
 /// <param name="Founder">As in the <see cref="ClusterRecord"/>.</param>
 /// <param name="Addresses">The leader's address book.</param>
-internal sealed record CertificateAnswer(Verdict Verdict, string? Certificate = null, string? Founder = null, NodeAddress[]? Addresses = null);
+/// <param name="Region">The region of the leader's group.</param>
+/// <param name="FirstRegion">As in the <see cref="ClusterRecord"/>.</param>
+internal sealed record CertificateAnswer(
+    Verdict Verdict, string? Certificate = null, string? Founder = null, NodeAddress[]? Addresses = null, string? Region = null, string? FirstRegion = null);
+
+/// <summary>The answer to a <see cref="RegionClaim"/>.</summary>
+/// <param name="Verdict"><see cref="VerdictKind.Done"/> if the region has a founder now.</param>
+/// <param name="Founding">The first value of the region's group, if the node that asked is that founder.</param>
+internal sealed record ClaimAnswer(Verdict Verdict, ClusterRecord? Founding = null);
 
 /// <summary>Adds a token or removes one; with neither it only lists them.</summary>
 internal sealed record TokenChange(StoredToken? Add, string? Remove);
@@ -68,6 +77,9 @@ internal sealed record TokenChange(StoredToken? Add, string? Remove);
 internal sealed record Verdict(VerdictKind Kind, string Reason = "")
 {
     public static readonly Verdict Done = new(VerdictKind.Done);
+
+    /// <summary>The group does not know the token. The group of another region may.</summary>
+    public static readonly Verdict BadToken = new(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
 }
 
 internal enum VerdictKind
@@ -97,6 +109,8 @@ internal enum VerdictKind
 [JsonSerializable(typeof(Entrance))]
 [JsonSerializable(typeof(CertificateOrder))]
 [JsonSerializable(typeof(CertificateAnswer))]
+[JsonSerializable(typeof(RegionClaim))]
+[JsonSerializable(typeof(ClaimAnswer))]
 [JsonSerializable(typeof(TokenChange))]
 [JsonSerializable(typeof(JoinTokenInfo[]))]
 [JsonSerializable(typeof(PromiseRequest))]
