@@ -76,6 +76,8 @@ public sealed record EmbeddedSize(int Nodes)
         return Save(directory, known with { Nodes = nodes, Wanted = known.Wanted < nodes ? known.Wanted : null, AtCreation = known.AtCreation ?? known.Nodes, Removed = null });
     }
 
+    internal static bool Exists(string directory) => File.Exists(PathIn(directory));
+
     private static EmbeddedSize? Load(string directory)
     {
         var path = PathIn(directory);

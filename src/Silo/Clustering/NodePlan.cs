@@ -36,35 +36,56 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
         _ => throw new ArgumentOutOfRangeException(nameof(options)),
     };
 
+    /// <summary>Plans the nodes of an embedded database with regions. Each region has its own membership table, and so its own Orleans cluster.</summary>
+    /// <param name="options">The settings.</param>
+    /// <param name="regions">What the data directory has.</param>
+    /// <param name="addresses">Where each region of the settings serves HTTP.</param>
+    internal static IReadOnlyList<NodePlan> For(EmbeddedOptions options, EmbeddedRegions regions, IReadOnlyList<HttpBinding> addresses)
+    {
+        var nodes = options.Regions.Zip(addresses, (region, http) => Enumerable.Range(1, regions.Nodes).Select(number => (Name: EmbeddedRegions.NodeName(region, number), Region: region, Http: http)))
+            .SelectMany(region => region).ToList();
+        var bootstrap = Bootstrap(regions.AtCreation, number => EmbeddedRegions.NodeName(regions.Regions[0], number));
+        var network = new LoopbackRegions(nodes.ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal), options.RegionDelay);
+        var ports = FreePorts.Take(IPAddress.Loopback, nodes.Count + addresses.Count).Except(addresses.Select(http => http.Port)); // those are not bound yet
+        return [.. nodes.Zip(ports, (node, port) =>
+        {
+            var plan = Embedded(options, node.Name, bootstrap, node.Http, port, Path.Combine(EmbeddedMembershipDirectory(options), node.Region));
+            plan.Node.Region = node.Region;
+            return plan with { Regions = network.Of(node.Name) };
+        })];
+    }
+
     private static List<NodePlan> ForEmbedded(EmbeddedOptions options, EmbeddedSize size)
     {
-        var names = Enumerable.Range(1, size.Nodes).Select(number => $"node{number}").ToList();
-        var first = size.AtCreation ?? size.Nodes;
-        var bootstrap = Enumerable.Range(1, Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes)).Select(number => $"node{number}").ToList(); // an odd number
-        var ports = FreePorts.Take(IPAddress.Loopback, size.Nodes);
-        return names.Select((name, index) => new NodePlan(
-            new NodeOptions
-            {
-                Name = name,
-                DataDirectory = Path.Combine(options.DataDirectory, name),
-                BootstrapNodes = bootstrap,
-                HttpEndpoint = options.Http.UrlAt(IPAddress.Loopback),
-                MaxValueBytes = options.MaxValueBytes,
-                SagaHttp = options.SagaHttp,
-                SagaRetention = options.SagaRetention,
-                DeadNodeTimeout = options.DeadNodeTimeout,
-                BackupDirectory = options.BackupDirectory,
-                BackupBytesPerSecond = options.BackupBytesPerSecond,
-                MaxRangeBytes = options.MaxRangeBytes,
-                SplitAboveCores = options.SplitAboveCores,
-            },
-            IPAddress.Loopback,
-            ports[index],
-            GatewayPort: 0,
-            options.ClusterId,
-            new MembershipChoice.InDirectory(EmbeddedMembershipDirectory(options)))
-        { IsEmbedded = true }).ToList();
+        var bootstrap = Bootstrap(size.AtCreation ?? size.Nodes, number => $"node{number}");
+        return [.. FreePorts.Take(IPAddress.Loopback, size.Nodes).Select((port, index) => Embedded(options, $"node{index + 1}", bootstrap, options.Http, port, EmbeddedMembershipDirectory(options)))];
     }
+
+    /// <summary>An odd number of the first nodes.</summary>
+    private static List<string> Bootstrap(int nodes, Func<int, string> nameOf) => [.. Enumerable.Range(1, Math.Min(nodes - 1 + (nodes % 2), NodeOptions.MaxBootstrapNodes)).Select(nameOf)];
+
+    private static NodePlan Embedded(EmbeddedOptions options, string name, IReadOnlyList<string> bootstrap, HttpBinding http, int port, string membership) => new(
+        new NodeOptions
+        {
+            Name = name,
+            DataDirectory = Path.Combine(options.DataDirectory, name),
+            BootstrapNodes = bootstrap,
+            HttpEndpoint = http.UrlAt(IPAddress.Loopback),
+            MaxValueBytes = options.MaxValueBytes,
+            SagaHttp = options.SagaHttp,
+            SagaRetention = options.SagaRetention,
+            DeadNodeTimeout = options.DeadNodeTimeout,
+            BackupDirectory = options.BackupDirectory,
+            BackupBytesPerSecond = options.BackupBytesPerSecond,
+            MaxRangeBytes = options.MaxRangeBytes,
+            SplitAboveCores = options.SplitAboveCores,
+        },
+        IPAddress.Loopback,
+        port,
+        GatewayPort: 0,
+        options.ClusterId,
+        new MembershipChoice.InDirectory(membership))
+    { IsEmbedded = true };
 
     public static string EmbeddedMembershipDirectory(EmbeddedOptions options)
     {

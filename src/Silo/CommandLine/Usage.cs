@@ -15,12 +15,14 @@ public static class Usage
 
         Embedded cluster in one process (the default):
           graindb [--nodes N] [options]
+          graindb --regions eu,us,ap [--region-delay 40ms] [options]
         {Options(SettingScope.Embedded)}
 
         One node per process:
           graindb init [--data DIR]                       once: prepares a new database
           graindb --node NAME --advertise HOST [options]  the first node, in that directory
           graindb --node NAME --advertise HOST --join HOST --token-file FILE [options]
+          graindb --node NAME --region NAME [--witness] --advertise HOST --join HOST --token-file FILE [options]
         {Options(SettingScope.Node)}
 
         Both:

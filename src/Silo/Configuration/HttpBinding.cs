@@ -10,6 +10,9 @@ public sealed record HttpBinding(string Host, IPAddress? Address, int Port)
 {
     public string Scheme { get; init; } = Uri.UriSchemeHttp;
 
+    /// <summary>Whether the setting asked for any free port.</summary>
+    public bool IsAnyPort { get; init; }
+
     public bool IsHttps => Scheme == Uri.UriSchemeHttps;
 
     public bool IsLoopback => Address is null || IPAddress.IsLoopback(Address);

@@ -93,6 +93,12 @@ public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Value
 
     /// <summary>Whether somebody asked for this number; otherwise a data directory keeps its own.</summary>
     public bool IsSized => Values.IsGiven(Settings.Nodes);
+
+    /// <summary>Each has <see cref="Nodes"/> nodes and an Orleans cluster of its own. Empty for one cluster.</summary>
+    public IReadOnlyList<string> Regions => Values.Get(Settings.Regions);
+
+    /// <summary>What a message takes from one region to another.</summary>
+    public TimeSpan RegionDelay => Values.Get(Settings.RegionDelay);
 }
 
 /// <summary>One node runs in this process.</summary>

@@ -13,6 +13,9 @@ internal static class SettingRules
     public const int DefaultClusterPort = 11112;
 
     private const int MaxNameLength = 64;
+    private const int MaxRegions = 8;
+    private const int MaxRegionLength = 60;
+    private const int MaxDelayMilliseconds = 500;
     private const int MaxAllowedHosts = 256;
     private const double MaxWeight = 1000;
     private const string NameBound = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";
@@ -44,6 +47,26 @@ internal static class SettingRules
         if (names.Length > NodeOptions.MaxBootstrapNodes || names.Length % 2 == 0)
             throw new FormatException($"must name an odd number of nodes, at most {NodeOptions.MaxBootstrapNodes}");
         return names.Distinct().Count() == names.Length ? names : throw new FormatException("must name each node once");
+    }
+
+    /// <summary>The names become names of nodes and directories. Some file systems ignore case.</summary>
+    public static IReadOnlyList<string> RegionNames(string text)
+    {
+        var names = text.Length == 0 ? [] : text.Split(',', StringSplitOptions.TrimEntries);
+        if (!Array.TrueForAll(names, name => IsName(name) && name.Length <= MaxRegionLength && char.IsAsciiLetterOrDigit(name[^1])))
+            throw new FormatException($"must be names separated by commas, as in eu,us,ap; each is 1 to {MaxRegionLength} of a-z A-Z 0-9 - _ ., "
+                + "does not begin with a dot, and ends with a letter or digit");
+        if (names.Length > MaxRegions)
+            throw new FormatException($"must name at most {MaxRegions} regions");
+        return names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == names.Length ? names : throw new FormatException("must name each region once");
+    }
+
+    public static TimeSpan Delay(string text, bool hasRegions)
+    {
+        var number = text == "0" ? text : text.EndsWith("ms", StringComparison.Ordinal) ? text[..^2] : "";
+        if (!int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) || milliseconds > MaxDelayMilliseconds)
+            throw new FormatException($"must be from 0ms to {MaxDelayMilliseconds}ms, as in 40ms");
+        return hasRegions || milliseconds == 0 ? TimeSpan.FromMilliseconds(milliseconds) : throw new FormatException($"needs {Settings.Regions.Option}");
     }
 
     public static string FullPath(string text) => text.Length == 0 || text.Contains('\0') ? throw new FormatException("must be a directory") : Path.GetFullPath(text);
@@ -109,7 +132,7 @@ internal static class SettingRules
         if (!isLocalhost && !IPAddress.TryParse(uri.DnsSafeHost, out address))
             throw new FormatException("the host must be localhost or an IP address of this machine; 0.0.0.0 means all");
         var port = uri.Port > 0 ? uri.Port : FreePorts.Take(address ?? IPAddress.Loopback, 1)[0];
-        return new HttpBinding(uri.DnsSafeHost, address, port) { Scheme = uri.Scheme };
+        return new HttpBinding(uri.DnsSafeHost, address, port) { Scheme = uri.Scheme, IsAnyPort = uri.Port == 0 };
     }
 
     public static IReadOnlyList<string> HostNames(string text)

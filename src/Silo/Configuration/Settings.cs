@@ -24,6 +24,24 @@ public static class Settings
         Help = "nodes node1..nodeN in this process, 1 to 16; without it a data directory keeps its number",
     };
 
+    public static readonly Setting<IReadOnlyList<string>> Regions = new("Regions", SettingScope.Embedded, text => RegionNames(text.Value))
+    {
+        Option = "--regions",
+        Placeholder = "A,B,C",
+        Default = "",
+        Format = Joined,
+        Help = "regions in this process, each with its own HTTP port: that of --http and the following ones.\nThen --nodes counts the nodes of each region, and is 1 at first",
+    };
+
+    public static readonly Setting<TimeSpan> RegionDelay = new("RegionDelay", SettingScope.Embedded, text => Delay(text.Value, hasRegions: text.Others.Get(Regions).Count > 0))
+    {
+        Option = "--region-delay",
+        Placeholder = "TIME",
+        Default = "0ms",
+        Format = delay => string.Create(CultureInfo.InvariantCulture, $"{delay.TotalMilliseconds}ms"),
+        Help = "what a message takes from one of these regions to another, as in 40ms",
+    };
+
     public static readonly Setting<string> Data = new("Data", SettingScope.Both, text => FullPath(text.Value))
     {
         Option = "--data",
@@ -309,7 +327,7 @@ public static class Settings
     public static readonly IReadOnlyList<Setting> All =
     [
         Nodes, Data, Node, Membership, Bootstrap, Join, TokenFile, InsecureNetwork, Advertise, Http, AllowedHosts, SiloPort, GatewayPort, ClusterPort, Region, Weight, ClusterId,
-        Witness, TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
+        Witness, Regions, RegionDelay, TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
         MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
         SagaRetentionHours, DeadNodeMinutes, StaleKeySeconds, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
     ];

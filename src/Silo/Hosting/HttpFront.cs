@@ -8,7 +8,7 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// The HTTP server of the process. It outlives the hosts of the nodes, so its port and connections stay open while a node comes back. It passes each request
+/// The HTTP server of the process, or of one region in it. It outlives the hosts of the nodes, so its port and connections stay open while a node comes back. It passes each request
 /// to the routes of the current host, and answers by itself while there is none.
 /// </summary>
 internal sealed class HttpFront : IAsyncDisposable
@@ -17,14 +17,13 @@ internal sealed class HttpFront : IAsyncDisposable
     private static readonly Failure Away = Failure.NotApplied(ErrorCode.Unavailable, "This node is joining its cluster again. Try again or use another node.");
 
     private readonly WebApplication _application;
-    private readonly NodeReadiness _readiness;
     private readonly bool _hasOpenProbes;
     private volatile HostRoutes? _routes;
     private bool _hasStarted;
 
-    public HttpFront(ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start, NodeReadiness readiness)
+    public HttpFront(ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
     {
-        _readiness = readiness;
+        Options = options;
         _hasOpenProbes = options.HasOpenProbes || !options.RequiresKeys;
         Connections = new HttpConnections(time);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
@@ -36,6 +35,12 @@ internal sealed class HttpFront : IAsyncDisposable
         GrainDbApi.ExplainRejections(_application.Services);
         _application.Run(HandleAsync);
     }
+
+    /// <summary>The settings, with the address of this server.</summary>
+    public ServerOptions Options { get; }
+
+    /// <summary>Of the nodes for which this server answers.</summary>
+    public NodeReadiness Readiness { get; } = new();
 
     public HttpConnections Connections { get; }
 
@@ -63,7 +68,7 @@ internal sealed class HttpFront : IAsyncDisposable
 
     private Task HandleAsync(HttpContext context)
     {
-        if (_readiness.IsDraining)
+        if (Readiness.IsDraining)
             context.Response.OnStarting(EndConnection, context.Response); // else the next request could arrive while Kestrel closes the connection
         return _routes is { } routes && routes.TryHandle(context, out var handled) ? handled : AnswerAwayAsync(context);
     }
@@ -72,7 +77,7 @@ internal sealed class HttpFront : IAsyncDisposable
     private Task AnswerAwayAsync(HttpContext context)
     {
         var isProbe = _hasOpenProbes && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method));
-        if (!isProbe || HealthEndpoints.FindWithoutNode(context.Request.Path, _readiness) is not { } status)
+        if (!isProbe || HealthEndpoints.FindWithoutNode(context.Request.Path, Readiness) is not { } status)
             return ProblemMapper.WriteAsync(context, Away);
         context.Response.Headers.CacheControl = "no-store";
         return context.Response.WriteAsJsonAsync(status);

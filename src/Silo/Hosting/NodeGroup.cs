@@ -17,8 +17,8 @@ internal sealed class NodeGroup : IAsyncDisposable
     private readonly EmbeddedSize? _size;
     private readonly SurplusNodes? _surplus;
 
-    /// <param name="nodes">The first one serves HTTP.</param>
-    /// <param name="size">Of an embedded cluster; null for a single node.</param>
+    /// <param name="nodes">The first one of each region serves HTTP.</param>
+    /// <param name="size">Of an embedded cluster without regions; otherwise null.</param>
     /// <param name="surplus">Gets the nodes that are too many; null if there are none.</param>
     public NodeGroup(IReadOnlyList<RunningNode> nodes, EmbeddedSize? size, SurplusNodes? surplus)
     {

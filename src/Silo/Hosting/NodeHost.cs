@@ -4,15 +4,15 @@ using GrainDb.Grains.Links;
 using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Health;
 using GrainDb.Silo.Telemetry;
 using Microsoft.AspNetCore.Hosting.Server;
+using OpenTelemetry.Metrics;
 using Orleans.Dashboard;
 
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Builds the hosts of this process: one with a silo and the HTTP routes, and one with a silo for each further node of an embedded cluster. They
+/// Builds the hosts of this process: one with a silo and the HTTP routes for each region, and one with a silo for each further node of an embedded cluster. They
 /// start from empty builders, so that they bind no port and read no setting that is not named here.
 /// </summary>
 internal static class NodeHost
@@ -20,15 +20,17 @@ internal static class NodeHost
     /// <summary>Time limit for a host to drain.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(10);
 
-    public static WebApplication BuildWithHttp(
-        NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start, NodeReadiness readiness, HttpFront front)
+    /// <summary>Meters belong to the process. So a host exports them only if it is not given the <paramref name="metrics"/> of another one.</summary>
+    public static WebApplication BuildWithHttp(NodePlan plan, IConfiguration configuration, TimeProvider time, StartPhase start, HttpFront front, MeterProvider? metrics)
     {
-        ArgumentNullException.ThrowIfNull(plan);
-        ArgumentNullException.ThrowIfNull(options);
+        var options = front.Options;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
         AddNode(builder, plan, options, configuration, time, start);
-        builder.Services.AddSingleton(readiness);
-        builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
+        builder.Services.AddSingleton(front.Readiness);
+        if (metrics is null)
+            builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
+        else
+            builder.Services.AddSingleton(metrics);
         var routes = new HostRoutes(front.ServeAsync, front.StopAsync);
         builder.Services.AddSingleton(routes).AddSingleton<IServer>(routes);
         builder.AddHttpRoutes(options, front.Connections, hasRegions: () => plan.Regions?.Nodes.Count > 0);
@@ -48,7 +50,7 @@ internal static class NodeHost
     /// <summary>Divides the limits for memory and disk among the nodes of the process.</summary>
     private static StorageOptions StorageFor(NodePlan plan, ServerOptions options)
     {
-        var nodes = options is EmbeddedOptions embedded ? embedded.Nodes : 1;
+        var nodes = options is EmbeddedOptions embedded ? embedded.Nodes * Math.Max(1, embedded.Regions.Count) : 1;
         var storage = new StorageOptions { CheckpointBytesPerSecond = options.CheckpointBytesPerSecond / nodes };
         storage.MemoryBudgetBytes /= nodes;
         return storage;

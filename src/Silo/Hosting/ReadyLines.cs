@@ -12,6 +12,7 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
     private readonly Lock _gate = new();
     private readonly HashSet<string> _announced = [];
     private bool _needsKey = true;
+    private bool _hasListedRegions;
 
     /// <summary>The node's files of the cluster's own membership; null with another one.</summary>
     public ClusterDirectory? Cluster { get; set; }
@@ -26,13 +27,19 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         }
     }
 
-    /// <summary>Completes when all nodes are ready.</summary>
+    /// <summary>Completes when all nodes are ready. Then an embedded database lists its regions.</summary>
     public async Task AnnounceAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
     {
         if (_needsKey && (options.RequiresKeys || options.NewAdminKey is not null || Cluster is not null))
             await ProvideAdminKeyAsync(nodes[0], cancellationToken);
         _needsKey = false;
         await Task.WhenAll(nodes.Select(node => AnnounceAsync(node, cancellationToken)));
+        if (options is not EmbeddedOptions { Regions.Count: > 0 } || _hasListedRegions)
+            return;
+        _hasListedRegions = true;
+        foreach (var node in nodes.DistinctBy(node => node.Region, StringComparer.Ordinal))
+            await output.WriteLineAsync($"graindb region name={node.Region} http={node.Url}");
+        await output.FlushAsync(cancellationToken);
     }
 
     /// <summary>Runs before the ready lines, so that a script that waits for them finds the file.</summary>
@@ -65,7 +72,7 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
                 return;
         }
 
-        await output.WriteLineAsync($"graindb ready node={node.Name} http={options.Http.Url}");
+        await output.WriteLineAsync($"graindb ready node={node.Name} http={node.Url}");
         await output.FlushAsync(cancellationToken);
     }
 }

@@ -21,6 +21,11 @@ internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
 
     public string Name => name;
 
+    public required string Region { get; init; }
+
+    /// <summary>The HTTP server that answers for this node.</summary>
+    public required string Url { get; init; }
+
     public IServiceProvider Services => host.Services;
 
     public IClusterView View => Get<IClusterView>();

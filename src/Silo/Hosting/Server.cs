@@ -5,7 +5,6 @@ using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Health;
 using GrainDb.Silo.Membership;
 using GrainDb.Silo.Telemetry;
 
@@ -25,17 +24,18 @@ public sealed class Server : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan LeaveTime = TimeSpan.FromMilliseconds(500);
 
-    private readonly ServerOptions _options;
     private readonly IConfiguration _configuration;
     private readonly TextWriter _errors;
     private readonly TimeProvider _time;
     private readonly ReadyLines _readyLines;
-    private readonly NodeReadiness _readiness = new();
     private readonly StartPhase _start = new();
     private readonly Stopwatch _stopping = new();
+    private ServerOptions _options;
+    private IReadOnlyList<HttpBinding> _addresses;
     private FileLock? _dataLock;
     private EmbeddedSize? _size;
-    private HttpFront? _front;
+    private EmbeddedRegions? _regions;
+    private HttpFronts? _front;
     private ILoggerFactory? _memberLogs;
 
     /// <summary>Null unless the cluster has its own membership.</summary>
@@ -54,7 +54,8 @@ public sealed class Server : IAsyncDisposable
     /// <param name="time">The wall clock of all nodes.</param>
     public Server(ServerOptions options, IConfiguration configuration, TextWriter output, TextWriter errors, TimeProvider time)
     {
-        _options = options;
+        ArgumentNullException.ThrowIfNull(options);
+        (_options, _addresses) = (options, [options.Http]);
         _configuration = configuration;
         _errors = errors;
         _time = time;
@@ -84,7 +85,7 @@ public sealed class Server : IAsyncDisposable
         try
         {
             var plans = await PlanAsync(shutdown.Token);
-            _front = new HttpFront(_options, _configuration, _time, _start, _readiness);
+            _front = new HttpFronts(_options, _addresses, _configuration, _time, _start);
             return await ServeAsync(plans, _front, shutdown);
         }
         catch (OperationCanceledException) when (shutdown.Token.IsCancellationRequested && !_readyLines.HasAny)
@@ -111,14 +112,14 @@ public sealed class Server : IAsyncDisposable
     private async Task<IReadOnlyList<NodePlan>> PlanAsync(CancellationToken shutdown)
     {
         if (_options is not SingleNodeOptions { Membership: MembershipChoice.Own } node)
-            return NodePlan.For(_options, _size);
+            return _regions is null ? NodePlan.For(_options, _size) : NodePlan.For((EmbeddedOptions)_options, _regions, _addresses);
         _memberLogs = LoggerFactory.Create(logging => logging.AddProcessLogging(_options, _configuration, _start));
         _readyLines.Cluster = (_member = await GroupMember.StartAsync(node, TimeProvider.System, _memberLogs, shutdown)).Directory;
         return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }
 
     /// <summary>Runs one group of hosts after the other, until the process is asked to stop.</summary>
-    private async Task<int> ServeAsync(IReadOnlyList<NodePlan> plans, HttpFront front, ShutdownSignal shutdown)
+    private async Task<int> ServeAsync(IReadOnlyList<NodePlan> plans, HttpFronts front, ShutdownSignal shutdown)
     {
         using var comebacks = new Comebacks(front.Logs.CreateLogger<Comebacks>());
         while (true)
@@ -127,7 +128,7 @@ public sealed class Server : IAsyncDisposable
             var group = _group = Build(plans, front, start, comebacks.IsAway, shutdown);
             var starting = StartAsync(group, start);
             var failure = await RunAsync(group, starting, comebacks, shutdown.Token);
-            Task GiveUpAllAsync() => Task.WhenAll(group.GiveUpAsync(), front.StopAsync(CancellationToken.None));
+            Task GiveUpAllAsync() => Task.WhenAll(group.GiveUpAsync(), front.StopAsync());
 
             // A node that wakes up to a signal learns of its death only while HTTP drains.
             if (failure is null && !group.Lost.IsCompleted && (starting.IsCompleted || !comebacks.IsAway))
@@ -141,19 +142,20 @@ public sealed class Server : IAsyncDisposable
                 return ExitCode.Failed;
             await Task.Delay(pause, shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (shutdown.Token.IsCancellationRequested)
-                return await StopAsync(() => front.StopAsync(CancellationToken.None), shutdown.ByOperator);
+                return await StopAsync(front.StopAsync, shutdown.ByOperator);
             if (_options is EmbeddedOptions embedded)
-                plans = NodePlan.For(_options, _size = EmbeddedSize.Prepare(embedded)); // nodes may have been removed meanwhile
+            {
+                _size = _regions is null ? EmbeddedSize.Prepare(embedded) : null; // nodes may have been removed meanwhile
+                plans = await PlanAsync(shutdown.Token);
+            }
         }
     }
 
-    private NodeGroup Build(IReadOnlyList<NodePlan> plans, HttpFront front, StartPhase start, bool isComeback, ShutdownSignal shutdown)
+    private NodeGroup Build(IReadOnlyList<NodePlan> plans, HttpFronts front, StartPhase start, bool isComeback, ShutdownSignal shutdown)
     {
-        var nodes = plans.Select(plan => plan with { IsComeback = isComeback }).Select((plan, index) => new RunningNode(
-            plan.Node.Name,
-            index == 0 ? NodeHost.BuildWithHttp(plan, _options, _configuration, _time, start, _readiness, front) : NodeHost.Build(plan, _options, _configuration, _time, start)));
-        var group = new NodeGroup([.. nodes], _size, _options is EmbeddedOptions embedded && _size!.Wanted is not null ? new SurplusNodes(embedded, _errors, _time) : null);
-        _readiness.Watch(group.Nodes.Select(node => (node.Name, node.Services)));
+        var nodes = front.BuildNodes(plans.Select(plan => plan with { IsComeback = isComeback }), start);
+        var group = new NodeGroup(nodes, _size, _options is EmbeddedOptions embedded && _size?.Wanted is not null ? new SurplusNodes(embedded, _errors, _time) : null);
+        front.Watch(group.Nodes);
         foreach (var node in group.Nodes)
         {
             node.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() =>
@@ -212,7 +214,7 @@ public sealed class Server : IAsyncDisposable
             await starting.WaitAsync(cancellationToken);
             _start.End();
             await _readyLines.AnnounceAsync(group.Nodes, cancellationToken);
-            _readiness.MarkStarted();
+            _front!.MarkStarted();
             comebacks.NoteReady();
             await group.ResizeAsync(_options.DataDirectory, _errors, cancellationToken);
             await Task.Delay(Timeout.Infinite, cancellationToken);
@@ -225,7 +227,7 @@ public sealed class Server : IAsyncDisposable
     /// </summary>
     private async Task<bool> WaitForLateStartAsync(Task starting)
     {
-        _readiness.MarkDraining();
+        _front!.MarkDraining();
         try
         {
             await starting.WaitAsync(LateStartTime, CancellationToken.None);
@@ -233,7 +235,7 @@ public sealed class Server : IAsyncDisposable
         }
         catch (TimeoutException) when (!starting.IsCompleted)
         {
-            await _front!.Connections.DrainAsync(); // the first node may already serve HTTP
+            await _front.DrainAsync(); // the first node may already serve HTTP
             await _errors.WriteLineAsync("graindb: stopped before it had started: "
                 + $"the start did not finish within {LateStartTime.TotalSeconds} s after the signal");
             _abandoned = true;
@@ -272,12 +274,19 @@ public sealed class Server : IAsyncDisposable
         Founding.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
             DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!);
-        FreePorts.RequireFree(Settings.Http.Option!, _options.Http.Address ?? IPAddress.Loopback, _options.Http.Port);
+        if (_options is EmbeddedOptions { Regions.Count: > 0 } several)
+            _addresses = EmbeddedRegions.Addresses(several);
+        foreach (var http in _addresses)
+            FreePorts.RequireFree(Settings.Http.Option!, http.Address ?? IPAddress.Loopback, http.Port);
         switch (_options)
         {
             case EmbeddedOptions embedded:
                 _dataLock = DataDirectories.LockEmbedded(embedded);
-                _size = EmbeddedSize.Prepare(embedded);
+                _regions = EmbeddedRegions.Prepare(embedded);
+                if (_regions is null)
+                    _size = EmbeddedSize.Prepare(embedded);
+                else
+                    _options = embedded with { Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized).With(Settings.Http, _addresses[0], isGiven: true) };
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
                 if (Directory.Exists(membership))
                     Directory.Delete(membership, recursive: true); // no node uses it, because this process has the lock
@@ -298,11 +307,11 @@ public sealed class Server : IAsyncDisposable
     /// <summary>Stops HTTP connections first, then the web application and all silos together.</summary>
     private async Task<int> StopAsync(Func<Task> stopHosts, bool byOperator)
     {
-        _readiness.MarkDraining();
+        _front!.MarkDraining();
         try
         {
             await Task.Delay(LeaveTime);
-            await _front!.Connections.DrainAsync();
+            await _front.DrainAsync();
             var left = StopTime - _stopping.Elapsed; // can be negative if the process got no processor time
             await stopHosts().WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero);
             return byOperator ? ExitCode.Success : ExitCode.Failed;
