@@ -43,15 +43,15 @@ internal sealed class Members : IAsyncDisposable
         where T : class => await member.Link.AskAsync(call, request, Hanging.Limit, Token) ?? throw new TimeoutException(call.Path);
 
     /// <summary>Starts a node on a new port, and waits until it has found the leader.</summary>
-    public async Task<GroupMember> JoinAsync(string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null)
+    public async Task<GroupMember> JoinAsync(string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, string? region = null)
     {
-        var member = await StartAsync(node, through, tokenFile, data, time);
+        var member = await StartAsync(node, through, tokenFile, data, time, region: region);
         await member.JoinAsync();
         return member;
     }
 
     public async Task<GroupMember> StartAsync(
-        string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, int? port = null, string? join = null)
+        string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, int? port = null, string? join = null, string? region = null)
     {
         var settings = new Dictionary<string, string>
         {
@@ -61,6 +61,8 @@ internal sealed class Members : IAsyncDisposable
             ["Join"] = join ?? through?.Self.Address ?? "",
             ["TokenFile"] = tokenFile ?? TokenFile,
         };
+        if (region is not null)
+            settings["Region"] = region;
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
         var member = await GroupMember.StartAsync(options, time ?? TimeProvider.System, NullLoggerFactory.Instance, Token);
         member.StateOf = name => name == Removed ? NodeState.Removed : NodeState.Active;
