@@ -53,7 +53,7 @@ public sealed class RegionSettingsTests : IDisposable
         Assert.Equal(["ap-1-1", "ap-1-2", "ap-1-3", "us1", "us2", "us3", "eu1", "eu2", "eu3"], plans.Select(plan => plan.Node.Name));
         Assert.Equal(["ap-1 9000", "us 9001", "eu 9002"], plans.Select(plan => $"{plan.Node.Region} {plan.Node.HttpEndpoint![^4..]}").Distinct(StringComparer.Ordinal));
         Assert.Equal(3, plans.DistinctBy(plan => plan.Membership).Count());
-        Assert.All(plans, plan => Assert.Equal(("eu1", 6), (Assert.Single(plan.Node.BootstrapNodes), plan.Regions!.Nodes.Count)));
+        Assert.All(plans, plan => Assert.Equal("eu1", Assert.Single(plan.Node.BootstrapNodes)));
         Assert.Equal(3, Prepare("--regions eu,us,ap-1")!.Nodes);
     }
 

@@ -19,7 +19,7 @@ public sealed class RegionGroupTests
         var us = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => members.JoinAsync($"us{number}", eu, region: "us")));
         await Members.AllVoteAsync(us);
         Assert.Single(us, member => member.Directory.Replica!.IsFirst);
-        Assert.All(us, member => Assert.Equal((null, null, new Origin("eu1", "us")), (member.Directory.FirstKey, member.Directory.Claim, member.Directory.Origin)));
+        Assert.All(us, member => Assert.True(member.Directory is { FirstKey: null, Claim: null, Origin: { Founder: "eu1", Region: "us" } }));
         Assert.Equal("eu1", Assert.Single(eu.Replica.Value!.Voters.Voters).Node);
 
         var ap = await members.JoinAsync("ap1", us[1], region: "ap"); // with the token of eu

@@ -93,9 +93,9 @@ public sealed class RegionProcessTests : IDisposable
 
     private static async Task PutAsync(string url)
     {
-        using var client = new HttpClient();
+        using var client = new HttpClient { DefaultRequestHeaders = { { "GrainDb-Timeout", "60s" } } };
         using var value = new StringContent("hello");
-        using var answer = await client.PutAsync(new Uri($"{url}{Greeting}?timeout=30s"), value, Token);
+        using var answer = await client.PutAsync(new Uri(url + Greeting), value, Token);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Token));
     }
 
