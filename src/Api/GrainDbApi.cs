@@ -14,6 +14,7 @@ using GrainDb.Api.Keyspaces;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Orders;
 using GrainDb.Api.Ranges;
+using GrainDb.Api.Regions;
 using GrainDb.Api.Requests;
 using GrainDb.Api.Ring;
 using GrainDb.Api.Sagas;
@@ -28,6 +29,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -163,6 +165,8 @@ public static class GrainDbApi
         routes.MapJoinTokens(new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>()));
         if (services.GetService<IBackups>() is { } backups)
             routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
+        if (services.GetService<IFailover>() is { } failover)
+            routes.MapFailover(new FailoverApi(failover, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();
         app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;

@@ -68,26 +68,37 @@ public sealed record ResolvedConflict
 public sealed record ConflictList(
     IReadOnlyList<ConflictRow> Conflicts,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
-    [property: Description("Nodes that did not answer. The page lacks conflicts that only they know.")] IReadOnlyList<string> Missing);
+    [property: Description("Nodes that did not answer, or have not listed their lost writes yet. The page lacks conflicts that only they know.")] IReadOnlyList<string> Missing);
 
 /// <summary>A resolved conflict between concurrent writes of one key.</summary>
 public sealed record ConflictRow(
-    [property: Description("For POST /v1/conflicts/{id}/resolve.")] string Id,
+    [property: Description("For POST /v1/conflicts/{id}/resolve; absent in a strong keyspace.")] string? Id,
     string Keyspace,
     string? Key,
     string? Key64,
-    [property: Description("timestamp: the latest write won. writer: a later write whose context had seen the losers won.")] string ResolvedBy,
-    [property: Description("The dot of the write that won.")] string Winner,
-    [property: Description("When it was resolved, RFC 3339.")] string At,
-    IReadOnlyList<LoserRow> Losers);
+    [property: Description("timestamp: the latest write won. writer: a later write whose context had seen the losers won. failover: a forced failover lost the write.")] string ResolvedBy,
+    [property: Description("The dot of the write that won; absent in a strong keyspace.")] string? Winner,
+    [property: Description("When it was resolved, or when the lost write was made; RFC 3339.")] string At,
+    IReadOnlyList<LoserRow> Losers)
+{
+    [Description("The id of the forced failover that lost the write; absent in an eventual keyspace.")]
+    public string? Failover { get; init; }
+}
 
 /// <summary>A value that lost the conflict.</summary>
 public sealed record LoserRow(
-    string Dot,
+    [property: Description("Absent in a strong keyspace.")] string? Dot,
     string Version,
     [property: Description("Whether it was a deletion; then there is no value.")] bool Deleted,
     [property: Description("The field of a map; absent otherwise.")] string? Field,
     string? ContentType,
     string? Value,
     JsonElement? Json,
-    string? Value64);
+    string? Value64)
+{
+    [Description("The transaction of a write that a failover lost; absent for other writes.")]
+    public string? Transaction { get; init; }
+
+    [Description("true: that transaction was prepared here, and its outcome is not known. Absent otherwise.")]
+    public bool? Undecided { get; init; }
+}

@@ -21,13 +21,13 @@ internal static class ConflictRoutes
             .WithName("listConflicts").WithTags(Tag)
             .WithSummary("List resolved conflicts")
             .WithDescription("Conflicts of an eventual keyspace that were resolved by timestamp or by a later write, with the values that lost; newest first. Each "
-                + "replica keeps the newest 1024, at most 4 MiB.")
+                + "replica keeps the newest 1024, at most 4 MiB. Of a strong keyspace: the writes that forced failovers lost, one entry each.")
             .WithQuery(ConflictsApi.KeyspaceParameter, "Name of the keyspace.", required: true)
             .WithQuery(ConflictsApi.LimitParameter, "Entries of a page, 1 to 1000; 100 by default.", JsonSchemaType.Integer)
             .WithQuery(ConflictsApi.CursorParameter, "The cursor of the previous page, of the same keyspace.")
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ConflictList))
-            .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.SnapshotTooOld, ErrorCode.UnsupportedForFamily, ErrorCode.Overloaded, ErrorCode.Unavailable);
+            .WithErrors(ErrorCode.KeyspaceNotFound, ErrorCode.SnapshotTooOld, ErrorCode.UnsupportedForFamily, ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.RegionUnreachable);
         var resolve = operations.Endpoint("resolveConflict", api.ResolveAsync);
         routes.MapPost("/v1/conflicts/{id}/resolve", resolve).WithMetadata(resolve.Method)
             .WithName("resolveConflict").WithTags(Tag)

@@ -3,19 +3,21 @@ using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Keys.Eventual;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Regions;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>
 /// Lists resolved conflicts, so that a person can check whether the right value won. The person accepts the current value or replaces it, which removes the
-/// conflict from the list.
+/// conflict from the list. The conflicts of a strong keyspace are the writes that forced failovers lost.
 /// </summary>
-internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory directory, IKeyspaceCatalog catalog, ApiOptions options)
+internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory directory, IKeyspaceCatalog catalog, ApiOptions options, IFailover? failover = null)
 {
     public const string KeyspaceParameter = "keyspace";
     public const string CursorParameter = "cursor";
@@ -32,11 +34,21 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         var query = QueryParameters.Read(context, KeyspaceParameter, CursorParameter, LimitParameter);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         var name = KeyAddress.CheckKeyspace(query.Required(KeyspaceParameter));
-        Caller.Of(context)?.Require(name, [], write: false);
-        var after = query.Text(CursorParameter) is { } cursor ? ConflictCursor.Parse(cursor, name) : null;
+        if (Caller.Of(context) is { } caller && !(caller.Key.Role == Role.Admin && name.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal)))
+            caller.Require(name, [], write: false); // admins see what a failover took from system keyspaces
+        var cursor = query.Text(CursorParameter);
+        var after = cursor is null || LostWriteAnswers.IsCursor(cursor) ? null : ConflictCursor.Parse(cursor, name);
         var limit = query.Integer(LimitParameter, DefaultLimit, 1, MaxLimit);
-        if (await directory.FindAsync(name, timeout, context.RequestAborted) is null && after is not null)
+        var found = await directory.FindAsync(name, timeout, context.RequestAborted);
+        if (cursor is not null && found?.Family != (after is null ? KeyspaceFamily.Strong : KeyspaceFamily.Eventual))
             return Gone(name);
+        if (found is { Family: KeyspaceFamily.Strong } && failover is not null)
+        {
+            var position = cursor is null ? [] : LostWriteAnswers.ParseCursor(cursor, name);
+            await LostWriteAnswers.WriteAsync(context, name, await failover.ListLostAsync(name, position, limit, timeout, context.RequestAborted));
+            return null;
+        }
+
         var keyspace = await RequireEventualAsync(name, timeout, context.RequestAborted);
         var page = await store.ListConflictsAsync(keyspace.Name, after, limit, timeout, context.RequestAborted);
 

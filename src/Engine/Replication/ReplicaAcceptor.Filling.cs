@@ -1,6 +1,8 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
@@ -29,6 +31,12 @@ public sealed partial class ReplicaAcceptor
     {
         ArgumentNullException.ThrowIfNull(old);
         ArgumentNullException.ThrowIfNull(split);
+        return TryFill(split.Lsn, split.Epoch, split.Timestamp, split.Head.Voters, into => old.TryCopy(split, into, cancellationToken));
+    }
+
+    /// <summary>Fills the replica with any first state. Its log continues after a position, and above a timestamp.</summary>
+    internal bool TryFill(Lsn lsn, Epoch epoch, Timestamp timestamp, RangeConfiguration voters, Func<BlockWriter, bool> tryCopy)
+    {
         SnapshotInstall install;
         lock (_turn)
         {
@@ -37,7 +45,7 @@ public sealed partial class ReplicaAcceptor
                 return true;
             if (_filling)
                 return false;
-            if (Replica.Log.LastLsn >= split.Lsn)
+            if (Replica.Log.LastLsn >= lsn)
             {
                 Replica.Rejoin(); // a crash came just before this, or a leader has sent all of it
                 return true;
@@ -45,22 +53,22 @@ public sealed partial class ReplicaAcceptor
 
             // No record may be above the promise. Nobody leads the new range in this epoch.
             _snapshots.GiveUp();
-            if (Replica.Promise.PromisedEpoch < split.Epoch)
-                Replica.WritePromise(Replica.Promise with { PromisedEpoch = split.Epoch });
-            install = Replica.Log.BeginInstall(split.Lsn, split.Epoch, split.Timestamp, ConfigurationCodec.Encode(split.Head.Voters));
+            if (Replica.Promise.PromisedEpoch < epoch)
+                Replica.WritePromise(Replica.Promise with { PromisedEpoch = epoch });
+            install = Replica.Log.BeginInstall(lsn, epoch, timestamp, ConfigurationCodec.Encode(voters));
             _filling = true;
         }
 
         try
         {
-            if (!old.TryCopy(split, install.WriteBlock, cancellationToken))
+            if (!tryCopy(install.WriteBlock))
                 return false;
             lock (_turn)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (!Replica.TryInstall(install))
                     return false;
-                Applier.Replace(split.Lsn);
+                Applier.Replace(lsn);
                 Replica.Rejoin();
                 return true;
             }

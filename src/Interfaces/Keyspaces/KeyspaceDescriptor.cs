@@ -97,6 +97,10 @@ public sealed record KeyspaceDescriptor
     [Id(14)]
     public KeyspaceRegions? Regions { get; init; }
 
+    /// <summary>When a forced failover last gave ranges of it successors; zero if none did.</summary>
+    [Id(15)]
+    public Timestamp FailedOverAt { get; init; }
+
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);
 }

@@ -49,7 +49,7 @@ public sealed class ConflictRoutesTests : IAsyncLifetime
 
     [Theory]
     [InlineData("", ErrorCode.InvalidRequest)]
-    [InlineData("?keyspace=default", ErrorCode.UnsupportedForFamily)]
+    [InlineData("?keyspace=default&cursor=x", ErrorCode.InvalidRequest)]
     [InlineData("?keyspace=unknown", ErrorCode.KeyspaceNotFound)]
     [InlineData("?keyspace=last&limit=0", ErrorCode.InvalidRequest)]
     [InlineData("?keyspace=last&cursor=x", ErrorCode.InvalidRequest)]

@@ -11,6 +11,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Builder;
@@ -96,6 +97,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());
+        builder.Services.AddSingleton<IFailover>(new FakeFailover());
         builder.Services.AddGrainDbApi(options ?? new ApiOptions());
         add?.Invoke(builder);
         var app = builder.Build();

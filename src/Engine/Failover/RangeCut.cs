@@ -1,0 +1,105 @@
+using System.Buffers;
+using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Failover;
+
+/// <summary>
+/// The state of a range at a timestamp, with which its successor begins. A reader's newest snapshot lies below all of its undecided intents. So every transaction
+/// that committed up to such a timestamp is complete in the reader, and the cuts of several ranges at one timestamp have each transaction whole or not at all.
+/// </summary>
+/// <param name="Range">The range that is replaced.</param>
+/// <param name="Applied">The reader has applied the log up to here. A restart forgets that these records are committed.</param>
+/// <param name="UpTo">The cut keeps what is committed up to this timestamp.</param>
+/// <param name="BeginsAt">The successor's timestamps lie above this one.</param>
+public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo, Timestamp BeginsAt)
+{
+    private const int BlockBytes = 256 * 1024;
+
+    /// <summary>Returns the snapshots at which a reader can be cut; null if there are none.</summary>
+    /// <param name="reader">The reader.</param>
+    /// <param name="node">Its node.</param>
+    /// <param name="isImported">Whether a restore filled the range. It is then incomplete until it has a GC threshold.</param>
+    public static ReaderSnapshots? Survey(ReplicaAcceptor reader, string node, bool isImported)
+    {
+        ArgumentNullException.ThrowIfNull(reader);
+        var replica = reader.Replica;
+        lock (replica.Gate)
+        {
+            var newest = reader.Applier.NewestSnapshot;
+            if (newest.IsZero || reader.IsUnfilled || newest < replica.Store.GcThreshold || (isImported && replica.Store.GcThreshold.IsZero))
+                return null;
+            var known = Timestamp.Later(reader.Applier.ClosedByLeader, replica.Log.LastTimestamp);
+            return new(replica.Range, new(node, reader.Id), replica.AppliedLsn, replica.Store.GcThreshold, newest, known);
+        }
+    }
+
+    /// <summary>Fills the successor's only voter from a reader that takes no more records. Durable when it returns. Blocks.</summary>
+    /// <returns>False if that is impossible now; try again.</returns>
+    /// <exception cref="InvalidOperationException">The reader no longer has the state at the timestamp.</exception>
+    public bool TryFill(ReplicaAcceptor successor, ReplicaAcceptor reader, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(successor);
+        ArgumentNullException.ThrowIfNull(reader);
+        reader.Load();
+        if (reader.Replica.Log.LastLsn < Applied)
+            throw new InvalidOperationException($"the reader of range {Range.Id} has lost its log");
+        reader.CommitAndApply(Applied);
+        successor.Replica.Clock.Restore(BeginsAt);
+        return successor.TryFill(Lsn.Zero.Next, Epoch.Zero.Next, BeginsAt, successor.Configuration, into =>
+        {
+            Copy(reader.Replica, into, cancellationToken);
+            return true;
+        });
+    }
+
+    /// <summary>Writes the blocks of the successor's first checkpoint.</summary>
+    internal void Copy(RangeReplica reader, BlockWriter into, CancellationToken cancellationToken)
+    {
+        TransactionStateCapture transactions;
+        lock (reader.Gate)
+            transactions = Cut(reader.Transactions);
+        var block = new ArrayBufferWriter<byte>(BlockBytes);
+        foreach (var (rows, threshold) in VersionPages.Read(reader, Range, Timestamp.Zero, UpTo))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var page = new MvccStore();
+            foreach (var (key, version) in rows)
+                page.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
+            page.SetGcThreshold(threshold);
+            for (var cursor = page.BeginCheckpoint(); !cursor.IsComplete; block.ResetWrittenCount())
+            {
+                page.WriteSlice(cursor, block, BlockBytes);
+                into(block.WrittenSpan);
+            }
+        }
+
+        foreach (var transactionBlock in transactions.Blocks(BlockBytes))
+            into(transactionBlock);
+    }
+
+    /// <summary>
+    /// Later commits become aborts, so that the memory of commits stays as full as it was, and still tells whether it may have forgotten one. Transactions that
+    /// began before the successor are refused, because they may have read what is lost.
+    /// </summary>
+    private TransactionStateCapture Cut(TransactionState state)
+    {
+        if (state.Prepared.Oldest <= UpTo)
+            throw new InvalidOperationException($"the reader of range {Range.Id} has an undecided transaction from before {UpTo}");
+        var writes = state.Writes.Capture();
+        return new(
+            prepared: [],
+            [.. state.Decisions.Capture().Where(decision => decision.Commit <= UpTo)],
+            [.. state.Commits.Capture().Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero })],
+            [.. state.Idempotency.Capture().Where(result => result.Version <= UpTo)],
+            [.. state.Unsettled.ByAge.Where(commit => commit.Commit <= UpTo)],
+            forgottenUpTo: BeginsAt,
+            isClosed: false,
+            writes with { Writes = writes.Writes.Where(write => write.Version <= UpTo) });
+    }
+}
