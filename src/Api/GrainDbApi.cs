@@ -160,6 +160,8 @@ public static class GrainDbApi
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
         if (services.GetService<IClusterTopology>() is { } topology) // hosts that were written for earlier versions register none
             routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+        if (services.GetService<IRegions>() is { } regions)
+            new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)
             routes.MapAccess(new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()), new AuditApi(services.GetRequiredService<IAuditLog>()));
         routes.MapJoinTokens(new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>()));

@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,7 +22,7 @@ internal static class NodeServices
     [
         typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
         typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
-        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups),
+        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups), typeof(IRegions),
     ];
 
     public static void AddServicesOfNode(this IServiceCollection services, IServiceProvider node)

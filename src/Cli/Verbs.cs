@@ -64,6 +64,7 @@ public static class Verbs
         new TransactVerb(),
         new StatusVerb(),
         new RingVerb(),
+        new RegionsVerb(),
         new PlanVerb(),
         new DrainVerb(),
         new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list") { new CreateKeyVerb(), new ListKeysVerb(), new RevokeKeyVerb(), new AuditVerb() },

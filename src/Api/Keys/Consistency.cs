@@ -7,7 +7,7 @@ namespace GrainDb.Api.Keys;
 
 /// <summary>
 /// Parses <c>GrainDb-Consistency</c> or <c>?consistency=</c>. Strong keyspaces read <c>linearizable</c> (default), <c>session</c>,
-/// <c>bounded;max-staleness-ms=n[;fallback=none]</c> or <c>eventual</c>, and write <c>quorum</c> (default) or <c>all</c>.
+/// <c>bounded;max-staleness-ms=n[;fallback=none]</c> or <c>eventual</c>, and write <c>quorum</c> (default), <c>all</c> or <c>regions=n</c>.
 /// Levels and parameters are lower case. Spaces and tabs around <c>;</c> are ignored.
 /// </summary>
 internal static class Consistency
@@ -21,13 +21,17 @@ internal static class Consistency
     private const string Staleness = "max-staleness-ms=";
     private const string NoFallback = "fallback=none";
     private const string ReadChoices = "linearizable, session, bounded;max-staleness-ms=n[;fallback=none] or eventual";
-    private const string WriteChoices = "quorum or all";
+    private const string WriteChoices = "quorum, all or regions=n";
+    private const string Regions = "regions=";
 
     public static ReadConsistency OfRead(IHeaderDictionary headers, QueryParameters query, Timestamp seen) =>
         Choice(headers, query) is { } choice ? ParseRead(choice, seen) : ReadConsistency.Linearizable;
 
     public static WriteLevel OfWrite(IHeaderDictionary headers, QueryParameters query) =>
         Choice(headers, query) is { } choice ? ParseWrite(choice) : WriteLevel.Quorum;
+
+    /// <summary>The n of <c>regions=n</c>; zero for any other level.</summary>
+    public static int RegionsOfWrite(IHeaderDictionary headers, QueryParameters query) => Choice(headers, query) is { } choice ? ParseRegions(Trim(choice)) : 0;
 
     /// <exception cref="Interfaces.Errors.GrainDbException">It is not valid for reads of strong keyspaces.</exception>
     public static ReadConsistency ParseRead(string choice, Timestamp seen)
@@ -48,6 +52,7 @@ internal static class Consistency
             case "bounded":
                 return ParseBounded(parts, choice);
             case "quorum" or "all":
+            case var _ when level.StartsWith(Regions, StringComparison.Ordinal):
                 throw BadInput.Unsupported($"{Header} '{QueryParameters.Shorten(choice)}' is for writes; a strong keyspace reads {ReadChoices}.");
             default:
                 RefuseOtherFamily(level, choice, $"reads {ReadChoices}");
@@ -68,6 +73,9 @@ internal static class Consistency
             case "all":
                 RefuseParameters(parts);
                 return WriteLevel.All;
+            case var _ when ParseRegions(level) > 0:
+                RefuseParameters(parts);
+                return WriteLevel.Regions;
             case "linearizable" or "session" or "bounded" or "eventual":
                 throw BadInput.Unsupported($"{Header} '{QueryParameters.Shorten(choice)}' is for reads; a strong keyspace writes {WriteChoices}.");
             default:
@@ -91,6 +99,7 @@ internal static class Consistency
     {
         WriteLevel.Quorum => "quorum",
         WriteLevel.All => "all",
+        WriteLevel.Regions => "regions",
         _ => throw new ArgumentOutOfRangeException(nameof(level), level, "Unknown level."),
     };
 
@@ -125,6 +134,11 @@ internal static class Consistency
             : throw BadInput.Request($"{Header} 'bounded' needs max-staleness-ms=n.");
     }
 
+    private static int ParseRegions(string level) =>
+        !level.StartsWith(Regions, StringComparison.Ordinal) ? 0
+        : byte.TryParse(level.AsSpan(Regions.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var regions) && regions > 0 ? regions
+        : throw BadInput.Request($"{Header} is '{QueryParameters.Shorten(level)}'; regions must be a whole number from 1 to {byte.MaxValue}.");
+
     private static TimeSpan ParseStaleness(ReadOnlySpan<char> digits, string choice) =>
         long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) && milliseconds <= MaxStalenessMs
             ? TimeSpan.FromMilliseconds(milliseconds)
@@ -133,7 +147,7 @@ internal static class Consistency
     private static void RefuseParameters(string[] parts)
     {
         if (parts.Length > 1)
-            throw BadInput.Request($"{Header} '{Trim(parts[0])}' has no parameters.");
+            throw BadInput.Request($"{Header} '{QueryParameters.Shorten(Trim(parts[0]))}' has no parameters.");
     }
 
     private static void RefuseOtherFamily(string level, string choice, string choices)

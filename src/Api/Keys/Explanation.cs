@@ -70,7 +70,7 @@ public sealed record ReplicaVoteView(string Node, string Reply, ulong? Lsn);
 /// <summary>Explains how a write was carried out.</summary>
 public sealed record WriteExplanation
 {
-    [Description("The requested consistency: quorum or all.")]
+    [Description("The requested consistency: quorum, all or regions.")]
     public required string Level { get; init; }
 
     [Description("The new version, which is its commit timestamp.")]

@@ -65,11 +65,16 @@ internal static class KeyHeaders
     }
 
     /// <summary>Returns the highest possible age in milliseconds, rounded up; 0 from a leader, null if a follower does not know it.</summary>
-    public static long? StalenessOf(TimeSpan? staleness, ServedBy? servedBy) => staleness is null && servedBy is { Role: ReplicaRole.Follower }
+    public static long? StalenessOf(TimeSpan? staleness, ServedBy? servedBy) => staleness is null && servedBy is { Role: not ReplicaRole.Leader }
         ? null
         : (long)Math.Ceiling(Math.Max(0, staleness.GetValueOrDefault().TotalMilliseconds));
 
-    public static string NameOf(ReplicaRole role) => role == ReplicaRole.Leader ? "leader" : "follower";
+    public static string NameOf(ReplicaRole role) => role switch
+    {
+        ReplicaRole.Leader => "leader",
+        ReplicaRole.Reader => "reader",
+        _ => "follower",
+    };
 
     public static string NameOf(ReplicaReply reply) => reply switch
     {

@@ -137,7 +137,8 @@ internal static class KeyRoutes
         .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
         .WithHeader(
             Consistency.Header,
-            "quorum (default): wait until the write is durable on a majority of the replicas. all: wait for all replicas. "
+            "quorum (default): wait until the write is durable on a majority of the replicas. all: wait for all voters. "
+            + "regions=n: wait until n regions, the home included, have it on a voter or a reader. "
             + "At the time limit the write succeeds all the same, and GrainDb-Replicas says which replicas have it. "
             + EventualDocs.WriteLevels)
         .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)
@@ -162,7 +163,7 @@ internal static class KeyRoutes
         .WithResponseHeader(KeyHeaders.CommitTimestamp, "The version, 16 hex digits.")
         .WithResponseHeader(KeyHeaders.ServedBy, "region=eu, range=17, node=node2, role=leader; on eventual keyspaces role=coordinator.")
         .WithResponseHeader(KeyRequest.ContextHeader, EventualDocs.ContextAnswer)
-        .WithResponseHeader(KeyHeaders.Replicas, "The replies of the replicas, if known: node1=ok, node2=ok, node3=timeout. Always present with consistency all.")
+        .WithResponseHeader(KeyHeaders.Replicas, "The replies of the replicas, if known: node1=ok, node2=ok, node3=timeout. Always present with consistency all, and with regions=2 or more.")
         .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this write.");
 
     private static IEndpointConventionBuilder WithReadHeaders(this IEndpointConventionBuilder builder) => builder

@@ -85,7 +85,8 @@ internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IK
     private ValueTask<WriteResult> WriteAsync(HttpContext context, KeyRequest request, KeyWrite write)
     {
         var stamp = RequestHash.Stamp(request.IdempotencyKey, request.Keyspace, write);
-        return store.WriteAsync(request.Keyspace, write, new WriteOptions(request.Level, stamp), request.Timeout, context.RequestAborted);
+        var regions = request.Level == WriteLevel.Regions ? Consistency.RegionsOfWrite(context.Request.Headers, request.Query) : 0;
+        return store.WriteAsync(request.Keyspace, write, new WriteOptions(request.Level, stamp) { Regions = regions }, request.Timeout, context.RequestAborted);
     }
 
     /// <summary>

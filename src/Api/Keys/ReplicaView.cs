@@ -14,7 +14,7 @@ public sealed record ReplicaView
     [Description("Id of the replica, which is never reused; null when not known.")]
     public required Guid? Id { get; init; }
 
-    [Description("leader or follower; null in an eventual partition, which has no leader.")]
+    [Description("leader, follower or reader; null in an eventual partition, which has no leader.")]
     public required ReplicaRole? Role { get; init; }
 
     public required ReplicaState State { get; init; }

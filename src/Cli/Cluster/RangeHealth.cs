@@ -22,7 +22,7 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
     public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
 
     /// <summary>Whether a range still has the one replica with which its database began.</summary>
-    public bool LacksReplicas(JsonElement range) => _hasEnoughNodes && range.Items("replicas").Count < UsualReplicas && !_askedForFew.Contains(range.Text("keyspace"));
+    public bool LacksReplicas(JsonElement range) => _hasEnoughNodes && Voters(range).Count < UsualReplicas && !_askedForFew.Contains(range.Text("keyspace"));
 
     public string Of(JsonElement range)
     {
@@ -30,13 +30,15 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
         var working = replicas.Where(Works).Select(NodeOf).ToHashSet();
         // A replica that a move is still filling does not vote. While the voters change, the old and the new ones each need a majority.
         var configuration = range.Member("configuration");
-        var voters = configuration.Items("voters") is { Count: > 0 } known ? known : replicas;
+        var voters = configuration.Items("voters") is { Count: > 0 } known ? known : Voters(range);
         if (!HasMajority(voters) || (configuration.Flag("joint") && !HasMajority(configuration.Items("outgoing"))))
             return Unavailable;
         return replicas.TrueForAll(Works) && !LacksReplicas(range) ? Healthy : Degraded;
 
         bool HasMajority(List<JsonElement> members) => members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
     }
+
+    private static List<JsonElement> Voters(JsonElement range) => range.Items("replicas").FindAll(replica => replica.Text("role") != "reader");
 
     private static string NodeOf(JsonElement member) => member.Text("node");
 }

@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="region">The node's region.</param>
 public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor descriptor, KeyspacePartitioning partitioning, string node, string region)
 {
-    private readonly ServedBy _servedBy = new(region, descriptor.Id, node, ReplicaRole.Follower);
+    private readonly ServedBy _servedBy = new(region, descriptor.Id, node, descriptor.ReaderOn(node) is null ? ReplicaRole.Follower : ReplicaRole.Reader);
 
     /// <summary>Whether the range was filled from a backup. Imports change the past, so the replica has no snapshot before the last one sets its GC threshold.</summary>
     public bool IsImported { get; init; }
@@ -45,6 +45,8 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
         ArgumentNullException.ThrowIfNull(request);
         var page = new ScanPage(request, descriptor, partitioning);
         var at = request.AsOf;
+        if (request.MayReadEarlier && acceptor.Applier.NewestSnapshot < at)
+            at = Timestamp.Zero;
         for (var slices = 1; ; slices++)
         {
             TimeSpan? staleness;

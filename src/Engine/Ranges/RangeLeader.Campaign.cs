@@ -202,6 +202,7 @@ public sealed partial class RangeLeader
             if (IsStopped)
                 return _leadership.Refusal;
             log = new ReplicatedLog(_acceptor, _transport, campaign.Epoch, Candidate, _options.Schedule, _options.Time, this);
+            log.SetReaders(NamedReaders);
             var now = _replica.Clock.Now();
             _leadership.Open(log, now);
             var header = new byte[RangeRecordType.LeaderStartHeaderBytes];
@@ -253,7 +254,7 @@ public sealed partial class RangeLeader
         if (_leadership.Log is not { } log)
             return;
         var lowWater = _replica.Clock.Last;
-        foreach (var member in log.Configuration.Members.OrderBy(member => member.Id == _acceptor.Id)) // this node's replica last, because its disk may hang
+        foreach (var member in log.Configuration.Members.Union(Readers).OrderBy(member => member.Id == _acceptor.Id)) // this node's replica last, because its disk may hang
         {
             var notice = new ReleaseNotice(member.Id, log.Epoch, lowWater) { Heir = _heir };
             if (member.Id == _acceptor.Id)

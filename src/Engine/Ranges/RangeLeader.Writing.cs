@@ -25,17 +25,18 @@ public sealed partial class RangeLeader
 
     /// <summary>
     /// Handles the slower cases. Without a valid lease, a quorum must first confirm the epoch. If a key has an intent, the write waits for it. With the level
-    /// "all", it waits for all replicas afterwards.
+    /// "all", it waits for all voters afterwards; with "regions", for enough regions.
     /// </summary>
     private async ValueTask<WriteResult> WriteSlowlyAsync(RangeWrite request)
     {
         var result = await _leadership.RunAsync(patience => Attempt(request, patience));
-        if (request.Level != WriteLevel.All || result.Failure is not null)
+        if (request.Level == WriteLevel.Quorum || result.Failure is not null)
             return result;
         var log = _leadership.Log!;
         var lsn = log.Ended is null ? log.CommitLsn : new Lsn(ulong.MaxValue); // a successor committed it: nobody here knows which replicas have it
-        await log.WaitUntilAsync(() => log.HaveAll(lsn), request.Patience);
-        return result with { Replicas = log.Votes(lsn) };
+        var isAll = request.Level == WriteLevel.All;
+        await log.WaitUntilAsync(() => isAll ? log.HaveAll(lsn) : log.CountRegions(lsn, RegionOf) >= request.Regions, request.Patience);
+        return result with { Replicas = isAll ? log.Votes(lsn) : log.VotesWithReaders(lsn) };
     }
 
     /// <summary>Requires the gate.</summary>

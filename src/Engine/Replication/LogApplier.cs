@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Replication;
 /// Knows what is committed on one replica, applies it to the state, and knows which snapshots are complete there.
 /// <para>
 /// What holds: nothing above the commit position is applied, except by the leader on this node, which applies its own records and says so. Committed
-/// records are never truncated. A crash forgets the commit position and closed time; the next leader tells them again.
+/// records are never truncated. A crash forgets the commit position and closed time; the next leader tells them again, or a <see cref="CommitHint"/>.
 /// </para>
 /// Public members may be called on any thread. The others say whether they need the replica's turn (<see cref="ReplicaAcceptor"/>), its gate, or both.
 /// </summary>
@@ -85,6 +85,16 @@ public sealed class LogApplier
         {
             lock (_replica.Gate)
                 return BelowIntents(Timestamp.Later(_closed.Closed, _replica.AppliedTimestamp));
+        }
+    }
+
+    /// <summary>The applied position, and the newest timestamp that is closed with it.</summary>
+    internal (Lsn Lsn, Timestamp Closed) Applied
+    {
+        get
+        {
+            lock (_replica.Gate)
+                return (_replica.AppliedLsn, Timestamp.Later(_closed.Closed, _replica.AppliedTimestamp));
         }
     }
 

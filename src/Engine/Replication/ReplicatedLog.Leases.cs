@@ -118,7 +118,7 @@ internal sealed partial class ReplicatedLog
     private bool IsDiskStalled()
     {
         lock (_gate)
-            return _ended is null && _peers.Count > 0 && _atDiskSince is { } since && _time.GetElapsedTime(since) > _options.MaxDiskStall;
+            return _ended is null && _atDiskSince is { } since && _time.GetElapsedTime(since) > _options.MaxDiskStall && !_peers.Values.All(IsOnlyReader);
     }
 
     /// <summary>Keeps what answering peers still lack in the log, up to a bound. A silent peer, or one that lacks more, gets a snapshot.</summary>
@@ -144,17 +144,14 @@ internal sealed partial class ReplicatedLog
     public List<ReplicaVote> Votes(Lsn lsn)
     {
         lock (_gate)
-        {
-            return
-            [
-                .. _configuration.Members.Select(member =>
-                {
-                    var match = new Lsn(MatchOf(member.Id));
-                    var failed = _peers.GetValueOrDefault(member.Id) is { LastOutcome: not (null or AppendOutcome.Accepted) };
-                    return new ReplicaVote(member.Node, match >= lsn ? ReplicaReply.Ok : failed ? ReplicaReply.Error : ReplicaReply.Timeout, match);
-                }),
-            ];
-        }
+            return [.. _configuration.Members.Select(member => VoteOf(member, lsn))];
+    }
+
+    private ReplicaVote VoteOf(ReplicaDescriptor replica, Lsn lsn)
+    {
+        var match = new Lsn(MatchOf(replica.Id));
+        var failed = _peers.GetValueOrDefault(replica.Id) is { LastOutcome: not (null or AppendOutcome.Accepted) };
+        return new ReplicaVote(replica.Node, match >= lsn ? ReplicaReply.Ok : failed ? ReplicaReply.Error : ReplicaReply.Timeout, match);
     }
 
     /// <summary>Whether every voter has everything up to an LSN. Under the lock.</summary>

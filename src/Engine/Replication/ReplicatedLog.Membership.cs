@@ -180,11 +180,12 @@ internal sealed partial class ReplicatedLog
         SetPeers();
     }
 
-    /// <summary>Peers are all other members, and the newcomers.</summary>
+    /// <summary>Peers are all other members, the newcomers, and the readers.</summary>
     private void SetPeers()
     {
         AddPeers(_configuration.Members);
-        foreach (var gone in _peers.Keys.Where(id => !_configuration.Contains(id) && !_learners.Contains(id)).ToList())
+        AddPeers(_readers);
+        foreach (var gone in _peers.Keys.Where(id => !_configuration.Contains(id) && !_learners.Contains(id) && !IsReader(id)).ToList())
             _peers.Remove(gone);
         RenewLease();
     }

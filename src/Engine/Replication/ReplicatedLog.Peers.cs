@@ -125,9 +125,12 @@ internal sealed partial class ReplicatedLog
 
     private void TrimWindow()
     {
-        while (_window.Count > 1 && (_window.Bytes > _options.MaxWindowBytes || _peers.Values.All(peer => peer.IsLost || peer.Match >= _window[0].Last)))
+        while (_window.Count > 1 && (_window.Bytes > _options.MaxWindowBytes || _peers.Values.All(NeedsNoOldestBatch)))
             _window.RemoveOldest();
     }
+
+    /// <summary>A region that is cut off must not fill the windows of all ranges: its readers get their records from the log.</summary>
+    private bool NeedsNoOldestBatch(Peer peer) => peer.IsLost || peer.Match >= _window[0].Last || (peer.IsSilent && IsOnlyReader(peer));
 
     /// <summary>
     /// Reads what a peer lacks from the log, on a thread that may block. A peer that lacks more than the log has gets a snapshot first. So does an empty

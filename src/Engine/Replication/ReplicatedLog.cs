@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Replication;
 /// record is sent only after its room on the own disk is certain. No replica gets a second request before the first was answered or given up.
 /// After <c>ended</c> nothing is sent any more; what had been sent has an unknown outcome.
 /// </para>
-/// Peers, leases and membership stand in the other parts of this class.
+/// Peers, readers, leases and membership stand in the other parts of this class.
 /// </summary>
 #pragma warning disable CA1001 // Its buffers are managed memory, and a flush may still be reading one when leadership is over.
 internal sealed partial class ReplicatedLog
@@ -333,7 +333,7 @@ internal sealed partial class ReplicatedLog
 
     private void AdvanceCommit()
     {
-        var reached = new Lsn(Quorum.Reached(_configuration, MatchOf));
+        var reached = new Lsn(Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : MatchOf));
         if (reached > _localDurable)
             reached = _localDurable;
         if (reached >= _start)

@@ -60,5 +60,8 @@ internal static class ReplicationFaults
         CloseTooEarly = new(),
 
         // A successor begins at its own clock, whatever was read before.
-        NoLowWater = new();
+        NoLowWater = new(),
+
+        // The copy of a reader counts for the quorum.
+        ReaderCounts = new();
 }

@@ -70,6 +70,6 @@ internal sealed class KeyspaceReplicas(LiveNodes live, IGrainFactory grains, Tim
             .Select(ranges => grains.GetGrain<INodeGrain>(ranges.Key).RetireReplicasAsync([.. ranges]))).WaitAsync(cancellationToken);
 
     private static ILookup<string, RangeId> ByNode(MetaSnapshot snapshot, KeyspaceMap map) => map.Ranges
-        .SelectMany(range => range.Nodes.Union((snapshot.FindMove(range.Id)?.Incoming ?? []).Select(replica => replica.Node)), (range, name) => (Node: name, range.Id))
+        .SelectMany(range => range.AllReplicas.Concat(snapshot.FindMove(range.Id)?.Incoming ?? []).Select(replica => replica.Node).Distinct(), (range, name) => (Node: name, range.Id))
         .ToLookup(pair => pair.Node, pair => pair.Id);
 }

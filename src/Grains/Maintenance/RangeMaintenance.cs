@@ -13,6 +13,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class RangeMaintenance(
     ReplicaHost host,
     NodeReplicas replicas,
+    WideRanges wide,
     GarbageCollection garbage,
     StorageOptions options,
     TimeProvider time,
@@ -68,6 +69,8 @@ internal sealed class RangeMaintenance(
         {
             if (idle < options.UnloadIdleAfter && (inMemory <= options.MemoryBudgetBytes || idle < LeastIdle))
                 return;
+            if (wide.StaysLoaded(range))
+                continue;
             inMemory -= bytes;
             await replicas.HostOf(range).UnloadAsync(range, stopping);
         }

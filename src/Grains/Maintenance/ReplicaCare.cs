@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
 /// Keeps the node's ranges led and complete. It campaigns when a leader is silent, because the grain directory keeps pointing to a hanging node until the
-/// cluster declares it dead. It finishes changes of voters, replaces voters that lost their disks, and returns leadership to the first node in the range's
+/// cluster declares it dead. It finishes changes of voters, replaces voters that lost their disks, keeps the readers, and returns leadership to the first node in the range's
 /// order once that node is up to date.
 /// </summary>
 internal sealed class ReplicaCare(
@@ -28,6 +28,7 @@ internal sealed class ReplicaCare(
     LocalRanges local,
     LeaderHandover handover,
     VoterChanges voters,
+    ReaderChanges readers,
     RangeSplits splits,
     LeaderRoutes routes,
     IGrainFactory grains,
@@ -89,6 +90,7 @@ internal sealed class ReplicaCare(
         else if (slot is { Leader: { IsStopped: false } leader })
         {
             _silent.TryRemove(range, out _);
+            readers.Follow(leader);
             if (leader.HasLease)
                 RepairOrHandOver(range, leader, stopping);
             else if (leader.UnconfirmedFor > options.GiveUpAfter && MayTry(range))
@@ -123,6 +125,8 @@ internal sealed class ReplicaCare(
             Repair(leader, () => work(stopping));
         else if (FindPreferredLeader(leader) is not null && MayTry(range))
             _ = HandOverAsync(leader, stopping);
+        else if (readers.FindWork(leader) is { } change)
+            Repair(leader, () => change(stopping));
     }
 
     /// <summary>A leader without a quorum still keeps followers that hear it from electing another one. So it steps down, and asks another node to campaign.</summary>

@@ -148,11 +148,11 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
             throw new InvalidOperationException(failure.Detail);
     }
 
-    /// <summary>Prepares a replica on a node: the unused one of an earlier attempt, or a new one.</summary>
+    /// <summary>Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.</summary>
     /// <param name="leader">The range's leader.</param>
     /// <param name="name">The node.</param>
-    /// <param name="lost">The voter there that is to be replaced; null when the node has none.</param>
-    private async Task<ReplicaDescriptor> PrepareAsync(RangeLeader leader, string name, Guid? lost)
+    /// <param name="lost">The replica there that is to be replaced; null when the node has none.</param>
+    public async Task<ReplicaDescriptor> PrepareAsync(RangeLeader leader, string name, Guid? lost)
     {
         var home = grains.GetGrain<INodeGrain>(name);
         var report = await home.ReportAsync();
@@ -200,7 +200,8 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
     private static IEnumerable<MetaChange> Record(RangeDescriptor range, MoveRow? move, ReplicaDescriptor[] voters, long sent)
     {
         var ordered = range.Replicas.Select(replica => Array.Find(voters, voter => voter.Node == replica.Node)).OfType<ReplicaDescriptor>();
-        var changed = range with { Replicas = [.. ordered.Union(voters)] };
+        ReplicaDescriptor[] readers = [.. (range.Readers ?? []).Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node))];
+        var changed = range with { Replicas = [.. ordered.Union(voters)], Readers = readers.Length == 0 ? null : readers };
         yield return MetaChange.Put(MetaRows.RangeKey(range.Id), move is null ? changed : OperationRows.WithOrder(changed, move.Target));
         if (move is null)
             yield break;

@@ -91,7 +91,7 @@ internal sealed class ClusterView(
                     row.Incarnation.ToString(),
                     row.Http,
                     address?.ToParsableString(),
-                    snapshot.Ranges.Count(range => range.On(row.Name) is not null),
+                    snapshot.Ranges.Count(range => (range.On(row.Name) ?? range.ReaderOn(row.Name)) is not null),
                     reports[row.Name]?.Replicas.Count(replica => replica.Role == ReplicaRole.Leader) ?? 0);
             }),
         ];
@@ -103,7 +103,7 @@ internal sealed class ClusterView(
         if (keyspace is not null && snapshot.FindActive(keyspace) is null)
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         var ranges = snapshot.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace).OrderBy(range => range.Id.Value).ToList();
-        var reports = await CollectReportsAsync(ranges.SelectMany(range => range.Nodes).Distinct(), cancellationToken);
+        var reports = await CollectReportsAsync(ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(), cancellationToken);
         var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
         var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports).WithAnchorRegions(snapshot) with { HasFewReplicas = few.Contains(range.Keyspace) });
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
@@ -113,7 +113,8 @@ internal sealed class ClusterView(
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
         var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
-        return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), await CollectReportsAsync(descriptor.Nodes, cancellationToken)).WithAnchorRegions(snapshot);
+        var reports = await CollectReportsAsync(descriptor.AllReplicas.Select(replica => replica.Node).Distinct(), cancellationToken);
+        return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), reports).WithAnchorRegions(snapshot);
     }
 
     public async Task TransferLeaderAsync(RangeId range, string target, CancellationToken cancellationToken)

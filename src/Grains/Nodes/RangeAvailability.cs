@@ -11,8 +11,10 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>Metrics of ranges that cannot serve.</summary>
 internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, MetaCache meta, LiveNodes live) : NodeMeter(node)
 {
-    /// <summary>Ranges with a replica in memory here that have no leader, or one that no quorum follows.</summary>
-    public int WithoutLeader => host.Open.Count(LacksLeader);
+    private readonly string _node = node.Name;
+
+    /// <summary>Ranges with a voter in memory here that have no leader, or one that no quorum follows.</summary>
+    public int WithoutLeader => host.Open.Count(slot => LacksLeader(slot) && meta.Find(slot.Range)?.ReaderOn(_node) is null);
 
     /// <summary>Ranges of the whole cluster that have no majority of replicas on live nodes.</summary>
     public int WithoutQuorum => meta.Current?.Ranges.Count(LacksQuorum) ?? 0;

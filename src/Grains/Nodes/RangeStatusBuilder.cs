@@ -18,13 +18,14 @@ internal static class RangeStatusBuilder
             .Select(pair => pair.Report)
             .Where(report => report?.Configuration is not null)
             .MaxBy(report => (report!.Epoch, report.Lsn))?.Configuration;
+        var readers = (range.Readers ?? []).Select(reader => ToStatus(reader.Node, Find(reports, reader, range.Id), leader) with { Id = reader.Id, Role = ReplicaRole.Reader });
         return new RangeStatus
         {
             Descriptor = range,
             Family = family,
             Leader = leader is null ? null : leading.Node,
             Epoch = leader?.Epoch ?? default,
-            Replicas = [.. known.Select(pair => ToStatus(pair.Replica.Node, pair.Report, leader) with { Id = pair.Replica.Id })],
+            Replicas = [.. known.Select(pair => ToStatus(pair.Replica.Node, pair.Report, leader) with { Id = pair.Replica.Id }), .. readers],
             Configuration = configuration,
             Keys = leader?.Keys ?? LargestOf(known, report => report.Keys),
             Bytes = leader?.Bytes ?? LargestOf(known, report => report.Bytes),
@@ -59,7 +60,7 @@ internal static class RangeStatusBuilder
         known.Select(pair => pair.Report is { Eventual: not null } report ? figure(report) : -1).DefaultIfEmpty(-1).Max();
 
     /// <summary>Finds the report of exactly this replica, not of another replica of the same range.</summary>
-    private static ReplicaReport? Find(IReadOnlyDictionary<string, NodeReport?> reports, ReplicaDescriptor wanted, RangeId range)
+    public static ReplicaReport? Find(IReadOnlyDictionary<string, NodeReport?> reports, ReplicaDescriptor wanted, RangeId range)
     {
         if (reports.GetValueOrDefault(wanted.Node) is not { } report)
             return null;

@@ -25,7 +25,7 @@ internal sealed class KeyValueStore(
             return WriteResult.Failed(refused);
         var budget = new TimeBudget(time, timeout);
         var view = meta.Current;
-        if (TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader) && !IsSystem(keyspace))
+        if (TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader) && !IsSystem(keyspace) && options.Level != WriteLevel.Regions)
         {
             // The only replica has no successor that could be asked.
             var attempts = new WriteAttempts(range.Replicas.Length > 1 ? meta.NewWriteId() : WriteId.None, HasKey: options.Idempotency is not null);
@@ -58,6 +58,8 @@ internal sealed class KeyValueStore(
                 return new(WriteResult.Failed(failure));
             if (IsSystem(keyspace))
                 return new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only to clients")));
+            if (options.Level == WriteLevel.Regions && CheckRegions(snapshot, range!, options.Regions) is { } impossible)
+                return new(WriteResult.Failed(impossible));
             if (sent.Unanswered is null)
                 firstView = snapshot;
             else if (firstView?.FindActive(keyspace)?.Keyspace.CreatedAt != snapshot.FindActive(keyspace)!.Keyspace.CreatedAt)
@@ -66,11 +68,23 @@ internal sealed class KeyValueStore(
         }
     }
 
+    /// <summary>Refuses a number of regions that the range's rule can never give.</summary>
+    private static Failure? CheckRegions(MetaSnapshot snapshot, RangeDescriptor range, int wanted)
+    {
+        var rule = snapshot.RuleOf(range);
+        var voting = rule is { Survive: Survival.Region } ? range.Nodes.Select(snapshot.RegionOf) : [];
+        var most = rule is null ? 1 : voting.Append(rule.Home).Union(rule.Readers, StringComparer.Ordinal).Count();
+        return wanted >= 1 && wanted <= most
+            ? null
+            : Failure.NotApplied(ErrorCode.InvalidRequest, $"regions={wanted}: keyspace '{range.Keyspace}' keeps this key in {most} region(s); ask for 1 to {most}, or add readers");
+    }
+
     private static RangeWrite RequestOf(KeyWrite write, WriteOptions options, RangeDescriptor range, ReadOnlyMemory<byte> routingKey, WriteAttempts attempts, TimeBudget budget) =>
         new([write with { Key = routingKey }], range.Generation)
         {
-            Level = options.Level,
-            Patience = options.Level == WriteLevel.All ? budget.LeftForCallee : TimeSpan.Zero,
+            Level = options is { Level: WriteLevel.Regions, Regions: 1 } ? WriteLevel.Quorum : options.Level,
+            Regions = options.Regions,
+            Patience = options.Level == WriteLevel.Quorum ? TimeSpan.Zero : budget.LeftForCallee,
             Idempotency = options.Idempotency,
             Id = attempts.Id,
             IsRepetition = attempts.IsRepetition,

@@ -1,19 +1,21 @@
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Who serves a read. A linearizable one is the leader's. Any other is asked of this node's own replica first, or, where the node
-/// has none, of the first live one in the order of preference. A replica that cannot serve it (too stale for what is asked,
+/// Who serves a read. A linearizable one is the leader's. Any other is asked of the nearest replica first (<see cref="NearestReplicas"/>),
+/// voter or reader. A replica that cannot serve it (too stale for what is asked,
 /// recovering, broken, silent) leaves it to the leader, unless the read is for replicas only.
 /// </summary>
-internal sealed class ReadRouting(NodeOptions node, LiveNodes live, LocalRanges local, RangeCalls calls, IGrainFactory grains, TimeProvider time)
+internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes live, LocalRanges local, RangeCalls calls, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>How long a replica may think before the leader is asked instead; no bound where there is no instead.</summary>
     private static readonly TimeSpan ReplicaPatience = TimeSpan.FromSeconds(1);
@@ -28,7 +30,7 @@ internal sealed class ReadRouting(NodeOptions node, LiveNodes live, LocalRanges 
             : new ReadConsistency(ReadLevel.Eventual, MaxStaleness: default, Seen: default, consistency.LocalOnly);
 
     public ValueTask<ReadResult> ReadAsync(RangeDescriptor range, RangeRead request) =>
-        request.Consistency.Level == ReadLevel.Linearizable
+        IsForLeader(range, request.Consistency, request.AsOf, request.Reader)
             ? calls.Leader(range.Id).ReadAsync(request)
             : RouteAsync(
                 range,
@@ -42,7 +44,7 @@ internal sealed class ReadRouting(NodeOptions node, LiveNodes live, LocalRanges 
     public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
     {
         var ofLeader = request.AsOf.IsZero ? request with { AsOf = present } : request;
-        return request.Consistency.Level == ReadLevel.Linearizable
+        return IsForLeader(range, request.Consistency, request.AsOf, request.Reader)
             ? calls.Leader(range.Id).ScanAsync(ofLeader)
             : RouteAsync(
                 range,
@@ -50,6 +52,10 @@ internal sealed class ReadRouting(NodeOptions node, LiveNodes live, LocalRanges 
                 replica => replica.ScanAsync(request),
                 leader => leader.ScanAsync(ofLeader));
     }
+
+    /// <summary>A snapshot of the past is the same on every replica that has it, so it need not be fetched from another region.</summary>
+    private bool IsForLeader(RangeDescriptor range, ReadConsistency consistency, Timestamp asOf, TransactionReader? reader) =>
+        consistency.Level == ReadLevel.Linearizable && (asOf.IsZero || reader is not null || !NearestReplicas.IsNearerThanLeader(meta.Current!, range, node.Name));
 
     private async ValueTask<TResult> RouteAsync<TResult>(
         RangeDescriptor range,
@@ -60,37 +66,48 @@ internal sealed class ReadRouting(NodeOptions node, LiveNodes live, LocalRanges 
     {
         // A leader on this node is no other replica to fall back to.
         var mayAskLeader = !consistency.LocalOnly || local.Find(range.Id) is not null;
-        Failure why;
+        var nearest = NearestReplicas.First(meta.Current!, range, node.Name, IsLive);
+        var answer = await AskAsync(range, nearest, ask, mayAskLeader);
+        if (answer.Failure is not { } why)
+            return answer;
+        if (FindUnreachableHome(range) is not { } home)
+            return mayAskLeader ? await askLeader(calls.Leader(range.Id)) : TResult.Failed(WithoutLeader(why));
+
+        // No leader can be asked. A third region may still hear it.
+        if (!consistency.LocalOnly && NearestReplicas.Live(range, IsLive).FirstOrDefault(name => name != nearest) is { } other
+            && await AskAsync(range, other, ask, isBounded: true) is { Failure: null } second)
+        {
+            return second;
+        }
+
+        return TResult.Failed(why.Code is ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
+            ? why
+            : Failure.NotApplied(ErrorCode.RegionUnreachable, $"no node of region {home} answers, and {why.Detail}"));
+    }
+
+    private async ValueTask<TResult> AskAsync<TResult>(RangeDescriptor range, string? name, Func<IReplicaGrain, ValueTask<TResult>> ask, bool isBounded)
+        where TResult : IFailable<TResult>
+    {
+        if (name is null)
+            return TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, $"no node with a replica of range {range.Id} is up"));
         try
         {
-            if (FindReplica(range) is { } replica)
-            {
-                var answer = await WithinAsync(ask(replica), mayAskLeader);
-                if (answer.Failure is not { } failure)
-                    return answer;
-                why = failure;
-            }
-            else
-            {
-                why = Failure.NotApplied(ErrorCode.Unavailable, $"no node with a replica of range {range.Id} is up");
-            }
+            return await WithinAsync(ask(grains.GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, name).ToString())), isBounded);
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             // Whatever kept the replica from answering, a read left no trace, and the leader has the last word.
-            why = Failure.NotApplied(ErrorCode.Unavailable, exception is TimeoutException
+            return TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, exception is TimeoutException
                 ? $"the replica of range {range.Id} did not answer in time"
-                : $"the replica of range {range.Id} cannot be reached: {exception.Message}");
+                : $"the replica of range {range.Id} cannot be reached: {exception.Message}"));
         }
-
-        return mayAskLeader ? await askLeader(calls.Leader(range.Id)) : TResult.Failed(WithoutLeader(why));
     }
 
-    private IReplicaGrain? FindReplica(RangeDescriptor range)
-    {
-        var name = range.On(node.Name)?.Node ?? range.Nodes.FirstOrDefault(name => live.Find(name) is not null);
-        return name is null ? null : grains.GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, name).ToString());
-    }
+    private bool IsLive(string name) => live.Find(name) is not null;
+
+    /// <summary>An unreachable region, if the voters outside such regions are no majority; otherwise null.</summary>
+    private string? FindUnreachableHome(RangeDescriptor range) =>
+        range.Nodes.Select(live.UnreachableRegionOf).OfType<string>().ToList() is [var first, ..] cut && cut.Count * 2 >= range.Replicas.Length ? first : null;
 
     private ValueTask<TResult> WithinAsync<TResult>(ValueTask<TResult> running, bool isBounded) =>
         running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaPatience, time));

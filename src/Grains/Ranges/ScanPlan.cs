@@ -1,6 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
@@ -40,6 +41,12 @@ internal sealed class ScanPlan
     /// </summary>
     public async ValueTask<ScanResult> RunAsync(ReadRouting routing)
     {
+        if (_map.Ranges.Count > 1 && _query.AsOf.IsZero && _consistency.Level != ReadLevel.Linearizable && _map.Keyspace.Regions is not null
+            && await RunAsync(routing, _clock.Now(), reader: null, mayReadEarlier: true) is { Failure: not { Code: ErrorCode.SnapshotTooOld } } near)
+        {
+            return near;
+        }
+
         if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero || _consistency.Level != ReadLevel.Linearizable)
             return await RunAsync(routing, _map.Ranges.Count > 1 ? _clock.Now() : Timestamp.Zero, reader: null);
         var present = _clock.Now();
@@ -59,25 +66,43 @@ internal sealed class ScanPlan
     /// snapshot that it can serve, and the ranges behind it are read at the same.
     /// </param>
     /// <param name="reader">On whose behalf, where something above the snapshot is uncertain.</param>
-    private async ValueTask<ScanResult> RunAsync(ReadRouting routing, Timestamp present, TransactionReader? reader)
+    /// <param name="mayReadEarlier">
+    /// Whether a later range may name an earlier snapshot, at which the page is then read anew. Readers of one region are never equally fresh, and their leaders are far.
+    /// </param>
+    private async ValueTask<ScanResult> RunAsync(ReadRouting routing, Timestamp present, TransactionReader? reader, bool mayReadEarlier = false)
+    {
+        var (at, staleness) = (_query.AsOf, default(TimeSpan?));
+        while (true)
+        {
+            var (page, isComplete) = await ReadAsync(routing, present, reader, mayReadEarlier, at, staleness);
+            if (isComplete)
+                return page;
+            (at, staleness) = (page.ReadTimestamp, page.Staleness);
+        }
+    }
+
+    /// <returns>The page; or the answer of a range that has only an earlier snapshot.</returns>
+    private async ValueTask<(ScanResult Page, bool IsComplete)> ReadAsync(
+        ReadRouting routing, Timestamp present, TransactionReader? reader, bool mayReadEarlier, Timestamp at, TimeSpan? staleness)
     {
         (_start, _end) = ScanBounds.Of(_query, _map.Keyspace.Partitioning);
         var items = new ScanRows(_map.Keyspace.Partitioning);
-        var at = _query.AsOf;
         var bytes = KeyLimits.MaxScanPageBytes;
         ScanResult? last = null;
-        TimeSpan? staleness = null;
         while (!IsExhausted)
         {
             var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
             var scan = new RangeScan(_start, _end, at, _query.Limit - items.Count, _query.Reverse, _query.KeysOnly, bytes, _filter, range.Generation)
             {
-                Consistency = ReadRouting.For(at, _consistency),
+                Consistency = mayReadEarlier ? _consistency : ReadRouting.For(at, _consistency),
+                MayReadEarlier = mayReadEarlier,
                 Reader = reader,
             };
             var page = await routing.ScanAsync(range, scan, present);
             if (page.Failure is not null || !page.UncertainAt.IsZero)
-                return page;
+                return (page, true);
+            if (mayReadEarlier && page.ReadTimestamp < at)
+                return (page, false);
             last = page;
             at = page.ReadTimestamp;
             staleness = page.Staleness > staleness.GetValueOrDefault() ? page.Staleness : staleness ?? page.Staleness;
@@ -100,7 +125,7 @@ internal sealed class ScanPlan
 
         return Result(null);
 
-        ScanResult Result(byte[]? resume) => new() { Items = items.All, ResumeKey = resume, ReadTimestamp = at, ServedBy = last?.ServedBy, Staleness = staleness };
+        (ScanResult, bool) Result(byte[]? resume) => (new() { Items = items.All, ResumeKey = resume, ReadTimestamp = at, ServedBy = last?.ServedBy, Staleness = staleness }, true);
     }
 
     private bool IsExhausted => _end is not null && _start.AsSpan().SequenceCompareTo(_end) >= 0;

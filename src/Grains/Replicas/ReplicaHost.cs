@@ -3,6 +3,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
@@ -13,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>This node's voting replicas. The replica's grain and the range's leader share one; leadership begins and ends without closing a file.</summary>
+/// <summary>This node's replicas of strong ranges, voters and readers. The replica's grain and the range's leader share one; leadership begins and ends without closing a file.</summary>
 internal sealed class ReplicaHost(
     NodeOptions node,
     NodeStorage storage,
@@ -30,6 +31,9 @@ internal sealed class ReplicaHost(
 
     /// <summary>Ranges whose replica here has applied a split, also once more after a restart.</summary>
     public ChannelReader<RangeId> Splits => _splits.Reader;
+
+    /// <summary>What replicas knew to be committed before the node restarted.</summary>
+    public CommitHints Hints { get; } = new(storage.Files, node.DataDirectory);
 
     /// <summary>The node is being stopped: it leads nothing more, and goes on as a follower until its end.</summary>
     public bool IsLeaving { get; set; }
@@ -156,7 +160,9 @@ internal sealed class ReplicaHost(
         if (slot.Leases is not { } known || known.Replica != replica.Options.Incarnation)
             slot.Leases = known = (replica.Options.Incarnation, new LeaseMemory(Time, Started));
         var acceptor = slot.Acceptor = new ReplicaAcceptor(replica, _options, Time, known.Memory);
-        if (!replica.IsLoaded)
+        if (Hints.Find(acceptor.Id) is { } hint)
+            TakeHint(acceptor, hint);
+        if (!replica.IsLoaded || acceptor.Applier.HasUnapplied)
             _ = loading.LoadAsync(slot, acceptor, reason => MarkBroken(slot.Range, acceptor, reason, mayReopen: true));
     }
 
@@ -168,6 +174,18 @@ internal sealed class ReplicaHost(
     protected override Task EndLeadershipAsync(ReplicaSlot slot) => EndLeadershipAsync(slot, heir: "");
 
     protected override void TellCheckpointFailed(RangeId range, string reason) => ReplicaHostLog.CheckpointFailed(logger, range, reason);
+
+    private void TakeHint(ReplicaAcceptor acceptor, CommitHint hint)
+    {
+        try
+        {
+            acceptor.TakeHint(hint);
+        }
+        catch (Exception exception) when (exception is IOException or WalCorruptionException)
+        {
+            ReplicaHostLog.NotOpened(logger, acceptor.Replica.Range, exception.Message); // the replica works without its hint
+        }
+    }
 
     private static (RangeLeader?, Failure?, string?) Unavailable(string why) => (null, Failure.NotApplied(ErrorCode.Unavailable, why), null);
 

@@ -56,6 +56,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             Rate = leader?.RequestsPerSecond ?? 0,
             GcThreshold = figures.GcThreshold,
             Applied = replica.AppliedLsn,
+            Snapshot = acceptor.Applier.NewestSnapshot,
             HotKey = heat is null ? null : leader!.ToUserKey(heat.Hottest).ToArray(),
             HotKeyShare = heat?.Share ?? 0,
             Undecided = leader?.FindUndecided(),

@@ -35,14 +35,14 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
         }
     }
 
-    /// <summary>Loads a replica that was just opened, unless it is closed before its turn comes.</summary>
+    /// <summary>Loads a replica that was just opened, and applies what it knows to be committed, unless it is closed before its turn comes.</summary>
     /// <param name="slot">Its place.</param>
     /// <param name="acceptor">The replica.</param>
     /// <param name="onBroken">Called with the reason when its state cannot be used.</param>
     public async Task LoadAsync(ReplicaSlot slot, ReplicaAcceptor acceptor, Action<string> onBroken)
     {
         await Task.Delay(Patience, time);
-        while (slot.Acceptor == acceptor && slot.Broken is null && !acceptor.Replica.IsLoaded)
+        while (slot.Acceptor == acceptor && slot.Broken is null && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied))
         {
             await _turn.WaitAsync();
             try
@@ -50,6 +50,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
                 for (var waited = TimeSpan.Zero; Volatile.Read(ref _elections) > 0 && waited < Patience; waited += Round)
                     await Task.Delay(Round, time);
                 await Task.Run(acceptor.Load);
+                return;
             }
             catch (Exception exception) when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
             {

@@ -97,7 +97,7 @@ internal static class OperationRows
 
     /// <summary>Whether a range counts on a node.</summary>
     public static bool Holds(MetaSnapshot snapshot, string node) =>
-        snapshot.Ranges.Any(range => range.On(node) is not null) || snapshot.Moves.Any(move => (move.Incoming ?? []).Any(replica => replica.Node == node));
+        snapshot.Ranges.Any(range => (range.On(node) ?? range.ReaderOn(node)) is not null) || snapshot.Moves.Any(move => (move.Incoming ?? []).Any(replica => replica.Node == node));
 
     /// <summary>Whether an operation that runs still shows the move.</summary>
     public static bool IsShown(MetaSnapshot snapshot, MoveRow move) =>

@@ -48,7 +48,7 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
         .. storage.Replicas
             .Where(entry => entry.Value.IsOpened)
             .Select(entry => (Range: snapshot.FindRange(new RangeId(entry.Key))!, Replica: new ReplicaDescriptor(node.Name, entry.Value.Id)))
-            .Where(stray => stray.Range is not null && MetaRangeFile.IsFormed(stray.Range) && !stray.Range.Replicas.Contains(stray.Replica)
+            .Where(stray => stray.Range is not null && MetaRangeFile.IsFormed(stray.Range) && !stray.Range.AllReplicas.Contains(stray.Replica)
                 && snapshot.FindMove(stray.Range.Id) is var move && !(move?.Incoming ?? []).Contains(stray.Replica) && !(move?.Leaving ?? []).Contains(stray.Replica)),
     ];
 

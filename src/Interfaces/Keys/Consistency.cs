@@ -44,12 +44,19 @@ public enum WriteLevel : byte
     /// Every voter. If the deadline comes first, the write still succeeds, because a majority has it. The answer then names the replicas that have it.
     /// </summary>
     All,
+
+    /// <summary>A majority of the voters, and a voter or reader in each of <see cref="WriteOptions.Regions"/> regions. The deadline ends it as it ends <see cref="All"/>.</summary>
+    Regions,
 }
 
 /// <summary>Options of a write.</summary>
 /// <param name="Level">How many replicas must store it durably before the leader answers.</param>
 /// <param name="Idempotency">Lets a repeated request take effect once; null for none.</param>
-public readonly record struct WriteOptions(WriteLevel Level, IdempotencyStamp? Idempotency);
+public readonly record struct WriteOptions(WriteLevel Level, IdempotencyStamp? Idempotency)
+{
+    /// <summary>With <see cref="WriteLevel.Regions"/>: how many regions must store it, the home included.</summary>
+    public int Regions { get; init; }
+}
 
 /// <summary>The reply of one replica to a request.</summary>
 public enum ReplicaReply : byte

@@ -73,6 +73,10 @@ public sealed record ReplicaReport
     [Id(15)]
     public double HotKeyShare { get; init; }
 
+    /// <summary>The newest snapshot that the replica can serve; zero if it has none, or is not in memory.</summary>
+    [Id(16)]
+    public Timestamp Snapshot { get; init; }
+
     /// <summary>From the leader: see <see cref="RangeStatus.Undecided"/>.</summary>
     [Id(20)]
     public UndecidedTransaction[]? Undecided { get; init; }

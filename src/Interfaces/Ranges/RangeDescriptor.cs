@@ -35,6 +35,12 @@ public sealed record RangeDescriptor(
     /// <summary>The replica on a node; null when it has none.</summary>
     public ReplicaDescriptor? On(string node) => Array.Find(Replicas, replica => replica.Node == node);
 
+    /// <summary>The replicas that vote, then the readers.</summary>
+    public IEnumerable<ReplicaDescriptor> AllReplicas => Readers is null ? Replicas : Replicas.Concat(Readers);
+
+    /// <summary>The reader on a node; null when it has none.</summary>
+    public ReplicaDescriptor? ReaderOn(string node) => Readers is null ? null : Array.Find(Readers, reader => reader.Node == node);
+
     /// <summary>Whether the routing key lies in the interval.</summary>
     public bool Contains(ReadOnlySpan<byte> routingKey) =>
         routingKey.SequenceCompareTo(Start) >= 0 && (End is null || routingKey.SequenceCompareTo(End) < 0);

@@ -13,7 +13,7 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     [Id(2)]
     public WriteLevel Level { get; init; }
 
-    /// <summary><see cref="WriteLevel.All"/>: how long after its arrival the request waits for replicas beyond the quorum.</summary>
+    /// <summary>Levels above <see cref="WriteLevel.Quorum"/>: how long after its arrival the request waits for replicas beyond the quorum.</summary>
     [Id(3)]
     public TimeSpan Patience { get; init; }
 
@@ -28,6 +28,10 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     /// <summary>Whether an earlier attempt with this <see cref="Id"/> may have taken effect, or still can.</summary>
     [Id(6)]
     public bool IsRepetition { get; init; }
+
+    /// <summary>With <see cref="WriteLevel.Regions"/>: how many regions must store it.</summary>
+    [Id(7)]
+    public int Regions { get; init; }
 }
 
 /// <summary>A read of one routing key.</summary>
@@ -75,6 +79,10 @@ public sealed record RangeScan(
     /// <summary>The transaction that reads; null outside a transaction.</summary>
     [Id(10)]
     public TransactionReader? Reader { get; init; }
+
+    /// <summary>Whether a replica whose state ends before <see cref="AsOf"/> may read its newest snapshot instead, if that meets <see cref="Consistency"/>.</summary>
+    [Id(11)]
+    public bool MayReadEarlier { get; init; }
 }
 
 /// <summary>An interval of the user's keys.</summary>

@@ -8,6 +8,9 @@ public enum ReplicaRole : byte
 
     /// <summary>Serves the range, by the newest epoch.</summary>
     Leader,
+
+    /// <summary>Receives the log in another region, and never votes.</summary>
+    Reader,
 }
 
 /// <summary>The condition of a replica.</summary>

@@ -56,7 +56,7 @@ internal sealed class FakeRanges
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
-        Keys = new KeyValueStore(options, Cache, local, Calls, new ReadRouting(options, Live, local, Calls, grains, Time), Clock, Time);
+        Keys = new KeyValueStore(options, Cache, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Clock, Time);
     }
 
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));

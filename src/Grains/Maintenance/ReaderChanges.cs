@@ -1,0 +1,136 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine.Ranges;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Maintenance;
+
+/// <summary>
+/// Keeps the readers of ranges that are led here as their rules say. The range's row is authoritative: (1) the leader has new replicas created; (2) one write to the meta
+/// range names them as readers, and lists those that go as leaving; (3) the leader sends its log to the readers of the row; (4) <see cref="VoterChanges"/> deletes
+/// the leaving ones. A crash after (1) leaves an empty replica, which the next leader uses or replaces.
+/// </summary>
+internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges voters, ILogger<ReaderChanges> logger) : IDisposable
+{
+    /// <summary>With an older view the meta range is probably out of reach, and no row could be written.</summary>
+    private static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(3);
+
+    /// <summary>Changes that wait for their write. The meta range takes one write at a time, so all that wait go together.</summary>
+    private readonly ConcurrentDictionary<RangeId, Change> _waiting = new();
+    private readonly SemaphoreSlim _writing = new(1, 1);
+
+    private sealed record Change(RangeLeader Leader, ReplicaDescriptor[] Created);
+
+    /// <summary>Tells a leader the readers of the last known row. Needs no answer of the meta range.</summary>
+    public void Follow(RangeLeader leader)
+    {
+        if (meta.Current is not { Regions.Count: > 1 } snapshot || snapshot.FindRange(leader.Range) is not { } range)
+            return;
+        leader.RegionOf = snapshot.RegionOf;
+        leader.SetReaders(range.Readers ?? []);
+    }
+
+    /// <summary>What this leader should do about its readers next; null for nothing.</summary>
+    public Func<CancellationToken, Task>? FindWork(RangeLeader leader) =>
+        meta.Current is { Regions.Count: > 1 } snapshot && meta.Age < MaxViewAge && Plan(snapshot, leader) is not null ? stopping => ChangeAsync(leader, stopping) : null;
+
+    public void Dispose() => _writing.Dispose();
+
+    /// <returns>Null if nothing should change now. A change of the voters and a split go first.</returns>
+    private ReaderStep? Plan(MetaSnapshot snapshot, RangeLeader leader)
+    {
+        if (leader.Range == RangeId.Meta || snapshot.FindRange(leader.Range) is not { } range || snapshot.FindActive(range.Keyspace) is null)
+            return null;
+        if (range.Readers is null && snapshot.RuleOf(range) is not { Readers.Count: > 0 })
+            return null;
+        var step = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf).Next();
+        var isSettled = leader is { HasLease: true, HasSettledVoters: true } && snapshot.FindSplit(range.Id) is null && snapshot.FindSplitInto(range.Id) is null;
+        return !step.IsEmpty && isSettled && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters) && snapshot.AllNodesKnow(NodeRow.KnowsRegions) ? step : null;
+    }
+
+    private async Task ChangeAsync(RangeLeader leader, CancellationToken stopping)
+    {
+        try
+        {
+            var snapshot = await meta.RefreshAsync(stopping);
+            if (Plan(snapshot, leader) is not { } step)
+                return;
+            var range = snapshot.FindRange(leader.Range)!;
+            var created = await Task.WhenAll(step.Add.Select(name => TryCreateAsync(leader, name, range.ReaderOn(name)?.Id)));
+            _waiting[leader.Range] = new Change(leader, [.. created.OfType<ReplicaDescriptor>()]);
+            await _writing.WaitAsync(stopping);
+            try
+            {
+                await RecordAsync(stopping);
+            }
+            finally
+            {
+                _writing.Release();
+            }
+        }
+        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        {
+            ReaderChangesLog.NotChanged(logger, leader.Range, exception.Message);
+        }
+    }
+
+    /// <summary>A node that fails must not keep the other regions from getting their readers.</summary>
+    private async Task<ReplicaDescriptor?> TryCreateAsync(RangeLeader leader, string name, Guid? lost)
+    {
+        try
+        {
+            return await voters.PrepareAsync(leader, name, lost);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            ReaderChangesLog.NotChanged(logger, leader.Range, $"node {name} has created no reader: {exception.Message}");
+            return null;
+        }
+    }
+
+    private async Task RecordAsync(CancellationToken stopping)
+    {
+        var changes = _waiting.Keys.Select(range => _waiting.TryRemove(range, out var change) ? change : null).OfType<Change>().ToList();
+        while (changes.Count > 0)
+        {
+            var snapshot = await meta.RefreshAsync(stopping);
+            var rows = changes.SelectMany(change => RowsOf(snapshot, change)).ToList();
+            if (rows.Count == 0)
+                return;
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, stopping))
+                break;
+        }
+
+        foreach (var leader in changes.Select(change => change.Leader))
+        {
+            Follow(leader);
+            ReaderChangesLog.Changed(logger, leader.Range, leader.Readers.Count == 0 ? "no node" : string.Join(", ", leader.Readers.Select(reader => reader.Node)));
+        }
+    }
+
+    /// <summary>Plans again, because the rule or the row may have changed while the replicas were created.</summary>
+    private IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, Change change)
+    {
+        if (Plan(snapshot, change.Leader) is not { } step)
+            return [];
+        var leaving = (snapshot.FindMove(change.Leader.Range)?.Leaving ?? []).Concat(step.Remove);
+        ReplicaDescriptor[] added = [.. change.Created.Where(reader => step.Add.Contains(reader.Node, StringComparer.Ordinal)).Except(leaving)];
+        return added.Length + step.Remove.Length == 0 ? [] : ReaderPlacement.Record(snapshot, snapshot.FindRange(change.Leader.Range)!, added, step.Remove);
+    }
+}
+
+/// <summary>Log messages of readers: event ids 2540–2559.</summary>
+internal static partial class ReaderChangesLog
+{
+    [LoggerMessage(2540, LogLevel.Information, "range {Range}: its readers are on {Nodes} now")]
+    public static partial void Changed(ILogger logger, RangeId range, string nodes);
+
+    [LoggerMessage(2541, LogLevel.Warning, "range {Range}: its readers cannot be changed yet: {Reason}")]
+    public static partial void NotChanged(ILogger logger, RangeId range, string reason);
+
+    [LoggerMessage(2542, LogLevel.Warning, "the commit positions cannot be saved; after a restart, readers here would serve older data until they hear their leaders: {Reason}")]
+    public static partial void HintsNotSaved(ILogger logger, string reason);
+}
