@@ -30,11 +30,13 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Script.None))]
     [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Script.SourceMovesOn))]
     [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers))]
+    [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None))]
     public void An_error_is_noticed(string error, string script)
     {
         Assert.SkipWhen(!Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise), "needs many seeds, so only in the longer form");
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
-        var summary = Seeds.Run(1, MaxSeeds, new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script) }, keepsGoing: false, _ => { });
+        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = error == nameof(ReplicationFaults.ReaderCounts) };
+        var summary = Seeds.Run(1, MaxSeeds, options, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
     }

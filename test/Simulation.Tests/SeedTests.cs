@@ -68,6 +68,17 @@ public sealed class SeedTests
         Assert.True(summary.Moves > WithTransactions * 2, $"only {summary.Moves} steps of moves");
     }
 
+    [Fact]
+    public void No_seed_with_regions_breaks_a_promise()
+    {
+        var seeds = Effort.Of(10, 150);
+        var violations = new List<string>();
+        var summary = Seeds.Run(1, seeds, new RunOptions { Regions = true }, keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Assert.True(summary.ReadsAtReaders > seeds * 50, $"only {summary.ReadsAtReaders} reads were served by readers");
+    }
+
     /// <summary>The client was told that it has no effect, and its range was split before its coordinator went on.</summary>
     [Fact]
     public void No_transaction_that_was_given_up_commits()

@@ -24,7 +24,11 @@ namespace GrainDb.Simulation;
 /// <param name="Moves">Steps that ranges began in order to follow nodes that joined or were drained.</param>
 /// <param name="Events">Steps of the simulation.</param>
 internal sealed record RunResult(
-    int Seed, IReadOnlyList<string> Violations, int Operations, int Succeeded, int Transactions, int Committed, int Epochs, int Splits, int Moves, long Events);
+    int Seed, IReadOnlyList<string> Violations, int Operations, int Succeeded, int Transactions, int Committed, int Epochs, int Splits, int Moves, long Events)
+{
+    /// <summary>Reads with a bound on staleness that readers served.</summary>
+    public int ReadsAtReaders { get; init; }
+}
 
 /// <summary>
 /// One run: clients work while things break; then everything is mended, and the cluster has to come to rest with one leader and equal replicas; then
@@ -50,6 +54,8 @@ internal static class Run
         _ = new ScriptRunner(cluster);
         cluster.Splitter = new Splitter(cluster, troubles);
         cluster.Rebalancer = new Rebalancer(cluster, troubles);
+        cluster.Readers = profile.HasRegions ? new ReaderKeeper(cluster) : null;
+        var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
         world.RunUntil(() => false, profile.Duration);
         troubles.Mend();
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
@@ -68,8 +74,12 @@ internal static class Run
         var violations = new List<string>(world.Failures);
         if (violations.Count == 0)
             Judge(cluster, feeds, violations);
+        violations.AddRange(bounded?.Judge(cluster.History.Snapshot()) ?? []);
         return new RunResult(seed, violations, cluster.History.Snapshot().Count, clients.Sum(client => client.Succeeded), cluster.Recorder.Finished.Count,
-            buyers.Sum(buyer => buyer.Succeeded), cluster.Ranges.Sum(range => range.Checks.Epochs), cluster.Catalog.Splits, cluster.Rebalancer.Steps, world.Events);
+            buyers.Sum(buyer => buyer.Succeeded), cluster.Ranges.Sum(range => range.Checks.Epochs), cluster.Catalog.Splits, cluster.Rebalancer.Steps, world.Events)
+        {
+            ReadsAtReaders = bounded?.AtReaders ?? 0,
+        };
     }
 
     /// <summary>
@@ -79,13 +89,14 @@ internal static class Run
     private static bool HasIntents(SimulatedCluster cluster) => !cluster.Ranges.All(range => range.Director.Serving is { } leader
         && leader.Configuration.Members.All(member => cluster.Node(member.Node).Find(member.Id) is { Replica: { IsLoaded: true, Transactions: { Prepared.Count: 0, Unsettled.Count: 0 } } }));
 
-    /// <summary>The leader, when it serves, all voters have applied everything, and nothing is left to do.</summary>
+    /// <summary>The leader, when it serves, all voters and readers have applied everything, and nothing is left to do.</summary>
     private static RangeLeader? Resting(SimulatedCluster cluster, SimulatedRange range)
     {
         if (range.Director.Serving is not { Configuration: { IsJoint: false } configuration, LostVoters: [] } leader)
             return null;
         var applied = leader.Replica.AppliedLsn;
         return range.Director.HasArrived
+            && cluster.Readers?.AreResting(range, leader) != false
             && applied == leader.Replica.Log.LastLsn
             && configuration.Voters.All(voter => cluster.Node(voter.Node).Find(voter.Id) is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } } replica
                 && replica.Replica.AppliedLsn == applied)
@@ -100,12 +111,12 @@ internal static class Run
         {
             var leader = Resting(cluster, range)!;
             var (own, others) = (cluster.Keys.Where(IsHere).ToList(), cluster.Keys.Where(key => !IsHere(key)).ToList());
-            foreach (var voter in leader.Configuration.Voters)
+            foreach (var member in leader.Configuration.Voters.Concat(cluster.Readers?.Of(range) ?? []))
             {
-                var replica = cluster.Node(voter.Node).Find(voter.Id)!.Replica;
-                range.Checks.CompareState(cluster.Node(voter.Node), replica);
+                var replica = cluster.Node(member.Node).Find(member.Id)!.Replica;
+                range.Checks.CompareState(cluster.Node(member.Node), replica);
                 if (others.Find(key => Versions(replica, key).Count > 0) is { } left)
-                    violations.Add($"splits: {voter.Node} still holds {left} in range {range.Descriptor.Id}, which ends before it or begins behind it");
+                    violations.Add($"splits: {member.Node} still holds {left} in range {range.Descriptor.Id}, which ends before it or begins behind it");
             }
 
             foreach (var key in own)

@@ -24,6 +24,8 @@ internal sealed class SeedsSummary
     public long Moves { get; set; }
 
     public long Events { get; set; }
+
+    public long ReadsAtReaders { get; set; }
 }
 
 /// <summary>Runs many seeds, one per core at a time; each for itself is a single thread.</summary>
@@ -52,6 +54,7 @@ internal static class Seeds
                 summary.Epochs += result.Epochs;
                 summary.Splits += result.Splits;
                 summary.Moves += result.Moves;
+                summary.ReadsAtReaders += result.ReadsAtReaders;
                 summary.Events += result.Events;
                 if (result.Violations.Count == 0)
                     return;

@@ -40,13 +40,7 @@ internal sealed class ReplicaTrio
         (_range, _isUnfilled, Time) = (range, isUnfilled, time);
         Options = options ?? ReplicationOptions.Default;
         foreach (var name in (string[])["node1", "node2", "node3"])
-        {
-            var disk = new FaultyFileSystem();
-            disk.CreateDirectory("/range");
-            disk.SyncDirectory("/");
-            Disks[name] = disk;
-            Open(name);
-        }
+            Add(name);
     }
 
     public static RangeDescriptor Descriptor => RangeRig.Descriptor;
@@ -73,6 +67,16 @@ internal sealed class ReplicaTrio
 
     /// <summary>The replicas of a range that is to be split off this one, on the same nodes.</summary>
     public ReplicaTrio Unfilled(RangeId range) => new(range, isUnfilled: true, Time, Options);
+
+    /// <summary>Gives a node an empty replica. Only the first three nodes vote at first.</summary>
+    public ReplicaDescriptor Add(string node)
+    {
+        var disk = Disks[node] = new FaultyFileSystem();
+        disk.CreateDirectory("/range");
+        disk.SyncDirectory("/");
+        Open(node);
+        return IdOf(node);
+    }
 
     /// <summary>Opens what is on the node's disk, as after a restart; its state stays there.</summary>
     public void Open(string node)

@@ -176,6 +176,8 @@ internal sealed class Director
 
     private ReplicaDescriptor NewReplica(SimulatedNode node)
     {
+        if (_cluster.Readers?.Promote(_range, node) is { } reader)
+            return reader;
         var coming = new ReplicaDescriptor(node.Name, _cluster.NewId());
         node.Plan(_range, coming.Id, RangeConfiguration.Unknown);
         return coming;

@@ -73,6 +73,11 @@ internal sealed record Profile
     /// <summary>Average time between two joins, drains or changes of weight; zero for none.</summary>
     public TimeSpan MoveInterval { get; init; }
 
+    /// <summary>How long a message takes from one region to another, beside its usual delay; zero if all nodes are in one.</summary>
+    public TimeSpan RegionDelay { get; init; }
+
+    public bool HasRegions => RegionDelay > TimeSpan.Zero;
+
     /// <summary>A course of events instead of chance.</summary>
     public Script Script { get; init; }
 
@@ -114,6 +119,8 @@ internal sealed record Profile
     /// <param name="options">What is wanted of it.</param>
     public static Profile Draw(Random random, RunOptions options)
     {
+        if (options.Regions)
+            return InRegions(Draw(random, options with { Regions = false, Script = Script.None, Moves = false }), random);
         switch (options.Script ?? AnyScript(random, options))
         {
             case Script.None:
@@ -180,6 +187,20 @@ internal sealed record Profile
         SplitInterval = TimeSpan.FromMilliseconds(200 + random.Next(1500)),
     };
 
+    /// <summary>The same on three regions of three nodes. In some runs each range begins with one voter: then no disk loses what it has synced.</summary>
+    private static Profile InRegions(Profile profile, Random random)
+    {
+        var isSingle = random.Next(5) == 0 && !profile.HasSplits;
+        return profile with
+        {
+            Nodes = RegionLayout.Regions * RegionLayout.NodesPerRegion,
+            Voters = isSingle ? 1 : 3,
+            Ranges = Math.Max(profile.Ranges, 2),
+            RegionDelay = TimeSpan.FromMilliseconds(5 + random.Next(36)),
+            Troubles = profile.Troubles.Where(trouble => !isSingle || trouble.Key is not (Trouble.BitFlip or Trouble.LoseHardStates or Trouble.Wipe)).ToDictionary(),
+        };
+    }
+
     /// <summary>None in most runs. Late decisions take long, so they are rare.</summary>
     private static Script AnyScript(Random random, RunOptions options)
     {
@@ -243,8 +264,9 @@ internal sealed record Profile
         Replication = Fast,
     };
 
-    /// <summary>The place of a range's first voter among the nodes; the others follow it.</summary>
-    public int FirstVoterOf(SimulatedRange range) => Script == Script.ClocksApart ? range.Number * Voters : range.Number;
+    /// <summary>The places of a range's first voters among the nodes.</summary>
+    public IEnumerable<int> VotersOf(SimulatedRange range) =>
+        HasRegions ? RegionLayout.VotersOf(range.Number).Take(Voters) : Enumerable.Range(Script == Script.ClocksApart ? range.Number * Voters : range.Number, Voters);
 
     /// <summary>How wrong a node's wall clock is at first.</summary>
     /// <param name="node">Its place among the nodes.</param>

@@ -23,6 +23,8 @@ internal sealed class SimulatedCluster
         Profile = profile;
         _random = world.NewRandom("cluster");
         Network = new SimulatedNetwork(world, Messages.Describe) { Faults = profile.Network };
+        if (profile.HasRegions)
+            Network.Distance = (from, to) => RegionLayout.RegionOf(from) is { } here && RegionLayout.RegionOf(to) is { } there && here != there ? profile.RegionDelay : TimeSpan.Zero;
         Areas = [.. Enumerable.Range(0, profile.Ranges).Select(number => new KeyArea(Keys, (char)(SimulatedRange.FirstLetter + number)))];
         Catalog = new Catalog(this, SimulatedRange.OfKeys(this, profile.Ranges));
         _nodes = Enumerable.Range(1, profile.Nodes).Select(number => new SimulatedNode(this, number)).ToDictionary(node => node.Name);
@@ -31,8 +33,7 @@ internal sealed class SimulatedCluster
         foreach (var range in Ranges)
         {
             var initial = new RangeConfiguration(
-                [.. Enumerable.Range(profile.FirstVoterOf(range), profile.Voters)
-                    .Select(place => new ReplicaDescriptor(_nodes.Keys.ElementAt(place % _nodes.Count), NewId()))], []);
+                [.. profile.VotersOf(range).Select(place => new ReplicaDescriptor(_nodes.Keys.ElementAt(place % _nodes.Count), NewId()))], []);
             foreach (var voter in initial.Voters)
                 Node(voter.Node).Plan(range, voter.Id, initial);
         }
@@ -62,6 +63,9 @@ internal sealed class SimulatedCluster
 
     /// <summary>Lets nodes join and leave; null until the run begins.</summary>
     public Rebalancer? Rebalancer { get; set; }
+
+    /// <summary>Keeps the readers; null in a run without regions.</summary>
+    public ReaderKeeper? Readers { get; set; }
 
     /// <summary>Ranges that hold keys now.</summary>
     public IReadOnlyList<SimulatedRange> Ranges => Catalog.Ranges;

@@ -261,6 +261,9 @@ internal sealed class SimulatedNode
         }
     }
 
+    /// <summary>Saves what every replica knows to be committed.</summary>
+    public void SaveHints() => _replicas.ForEach(replica => replica.SaveHint());
+
     private TimeSpan TickInterval => _cluster.Profile.Replication.HeartbeatInterval / 4;
 
     public void Trace(string line)

@@ -23,6 +23,9 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
     // The node's manifest says so: from then on its files must be there.
     private bool _wasOpened;
 
+    // Outlives the process, and whatever happens to the replica's files.
+    private CommitHint? _hint;
+
     public SimulatedRange Range => range;
 
     public Guid Id => id;
@@ -73,6 +76,8 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
         Life.Removed();
     }
 
+    public void SaveHint() => SimulatedNode.Guarded(() => _hint = Acceptor?.GetHint(_hint) ?? _hint);
+
     /// <summary>The process died.</summary>
     public void Forget() => Acceptor = null;
 
@@ -92,7 +97,9 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
         replica.SplitApplied = () => cluster.World.Schedule(FinishingPause * _random.NextDouble(), node.Process, () => FinishSplits(replica));
         _wasOpened = true;
         var acceptor = Acceptor = new ReplicaAcceptor(replica, cluster.Profile.Replication, node.Clock, _leases!);
-        if (!replica.IsLoaded)
+        if (_hint is { } hint)
+            SimulatedNode.Guarded(() => acceptor.TakeHint(hint));
+        if (!replica.IsLoaded || acceptor.Applier.HasUnapplied)
             cluster.World.Schedule(LongestLoad * _random.NextDouble(), node.Process, () => SimulatedNode.Guarded(acceptor.Load));
     }
 

@@ -17,6 +17,8 @@ internal sealed class Troublemaker
         _random = _world.NewRandom("troubles");
         if (cluster.Profile.Troubles.Count > 0)
             Next();
+        if (cluster.Profile.HasRegions)
+            NextOfRegions();
     }
 
     /// <summary>Everything works again from now on.</summary>
@@ -61,6 +63,21 @@ internal sealed class Troublemaker
             Make(trouble, only: null);
             Next();
         });
+
+    /// <summary>Cuts one region off from one other or from both. In every other cut a node of that region restarts.</summary>
+    private void NextOfRegions() => _world.Schedule(TimeSpan.FromMilliseconds(_random.Next(4000)), owner: null, () =>
+    {
+        if (!_cluster.AreThingsBreaking)
+            return;
+        var (region, spared) = (_random.Next(RegionLayout.Regions), _random.Next(RegionLayout.Regions * 2));
+        var inside = _cluster.Nodes.Where(node => RegionLayout.RegionOf(node.Name) == region).ToList();
+        var outside = _cluster.Nodes.Except(inside).Where(node => RegionLayout.RegionOf(node.Name) != spared).ToList();
+        _world.Trace.Write(_world, null, $"trouble: region {region} is cut off from {string.Join(", ", outside.Select(node => node.Name))}");
+        CutFor(Some(5000), [.. inside.SelectMany(near => outside.SelectMany(far => new[] { (near.Name, far.Name), (far.Name, near.Name) }))]);
+        if (_random.Next(2) == 0)
+            _world.Schedule(Some(500), owner: null, () => PowerOffIfUp(inside[_random.Next(inside.Count)]));
+        NextOfRegions();
+    });
 
     private Trouble Draw()
     {

@@ -16,8 +16,8 @@ namespace GrainDb.Simulation.CommandLine;
 internal static class Commands
 {
     private const string Usage = """
-        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--keep-going]
-               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--trace]
+        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
+               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace]) [--variant X] [--course X] [--policy X]
 
@@ -33,6 +33,7 @@ internal static class Commands
           --transactions     every run has clients that work in transactions; --no-transactions: none has
           --splits           in every run that follows no course ranges are split; --no-splits: in none
           --moves            in every run that follows no course nodes join and are drained; --no-moves: in none
+          --regions          three regions with readers, delays and cuts between them; no course, and no joins or drains
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -71,6 +72,7 @@ internal static class Commands
                 "--no-splits" => Take(options with { Splits = false }),
                 "--moves" => Take(options with { Moves = true }),
                 "--no-moves" => Take(options with { Moves = false }),
+                "--regions" => Take(options with { Regions = true }),
                 "--trace" => isTracing = true,
                 "--keep-going" => keepsGoing = true,
                 _ => false,
@@ -161,7 +163,7 @@ internal static class Commands
         });
         output.WriteLine($"{summary.Runs} seeds in {watch.Elapsed.TotalSeconds:F0} s: {summary.Failed.Count} broke a promise; {summary.Operations} operations, "
             + $"{summary.Succeeded} succeeded, {summary.Transactions} transactions, {summary.Committed} committed, {summary.Epochs} leaders, "
-            + $"{summary.Splits} splits, {summary.Moves} steps of moves, {summary.Events} events");
+            + $"{summary.Splits} splits, {summary.Moves} steps of moves, {(options.Regions ? $"{summary.ReadsAtReaders} reads at readers, " : "")}{summary.Events} events");
         if (summary.Failed.Count > 0)
             output.WriteLine($"seeds: {string.Join(' ', summary.Failed.Order())}");
         return summary.Failed.Count == 0 ? 0 : 1;

@@ -19,6 +19,9 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         set;
     } = LinkFaults.Good;
 
+    /// <summary>What the way from one process to another adds to each delay, also when the network is mended.</summary>
+    public Func<string, string, TimeSpan> Distance { get; set; } = static (_, _) => TimeSpan.Zero;
+
     /// <summary>Told of every message that arrives, before its receiver is.</summary>
     public Action<Message>? Arrived { get; set; }
 
@@ -84,7 +87,7 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         if (message.From != message.To && _random.NextDouble() < Faults.LossShare)
             copies--;
         for (var copy = 0; copy < copies; copy++)
-            world.Schedule(Delay(message.From == message.To), owner: null, () => Arrive(message, onlyTo, deliver));
+            world.Schedule(Delay(message.From == message.To) + Distance(message.From, message.To), owner: null, () => Arrive(message, onlyTo, deliver));
     }
 
     private void Arrive(Message message, SimulatedProcess? onlyTo, Action<SimulatedProcess> deliver)
