@@ -17,7 +17,8 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
 
     public string Keyspace { get; } = string.IsNullOrEmpty(Keyspace) ? throw new ArgumentException("The keyspace has no name.", nameof(Keyspace)) : Keyspace;
 
-    public EventualLevel Level { get; init; }
+    /// <summary>Null for the default of the keyspace.</summary>
+    public EventualLevel? Level { get; init; }
 
     /// <returns>Null if the key does not exist.</returns>
     public async Task<DataTypeDocument?> ReadAsync(Key key, CancellationToken cancellationToken)

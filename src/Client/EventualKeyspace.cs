@@ -13,9 +13,9 @@ public sealed class EventualKeyspace<T>
 {
     private readonly Transport _transport;
     private readonly ValueFormat<T> _format;
-    private readonly EventualLevel _level;
+    private readonly EventualLevel? _level;
 
-    internal EventualKeyspace(Transport transport, string name, ValueFormat<T> format, EventualLevel level = EventualLevel.Quorum)
+    internal EventualKeyspace(Transport transport, string name, ValueFormat<T> format, EventualLevel? level = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         Name = name;

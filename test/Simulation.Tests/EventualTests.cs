@@ -34,6 +34,15 @@ public sealed class EventualTests
         Assert.True(results.Sum(result => result.LostDisks) > Some / 20, $"only {results.Sum(result => result.LostDisks)} disks lost");
     }
 
+    [Fact]
+    public void No_seed_with_regions_breaks_a_promise()
+    {
+        var results = Run(1, Few, EventualCourse.Regions, policy: null);
+        var violations = results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}")).ToList();
+        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
+        Assert.True(results.Sum(result => result.Succeeded) > Few * 50, $"only {results.Sum(result => result.Succeeded)} operations succeeded");
+    }
+
     [Theory]
     [InlineData(ConflictPolicy.ObservedRemoveSet)]
     [InlineData(ConflictPolicy.LastWriterWinsMap)]
@@ -66,6 +75,8 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualCourse.Forgetting), Back)]
     [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualCourse.None), Back)]
     [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualCourse.CutOffMove), Lost)]
+    [InlineData(nameof(EventualFaults.CountFarReplicas), nameof(EventualCourse.Regions), Lost)]
+    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualCourse.Regions), Lost)]
     [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualCourse.Crowd), Lost)]
     [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost)]
     [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost)]

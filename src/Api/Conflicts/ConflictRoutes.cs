@@ -37,7 +37,7 @@ internal static class ConflictRoutes
             .WithJsonBody(typeof(ResolveBody), required: true)
             .WithIdempotency()
             .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
-            .WithHeader(Consistency.Header, "How many replicas must store the write: one, quorum (default), all or w=n.")
+            .WithHeader(Consistency.Header, "How many replicas must store the write: one, quorum (default), all or w=n. " + EventualDocs.RegionLevels)
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
             .WithAnswer(StatusCodes.Status200OK, "The conflict is resolved.", typeof(ResolvedConflict))
             .WithEventualHeaders(write: true)

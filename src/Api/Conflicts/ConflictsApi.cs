@@ -81,7 +81,7 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         {
             // The hash covers the request, not the context that is read next: a repetition may read another one.
             var stamp = RequestHash.Stamp(idempotencyKey, "POST /v1/conflicts/resolve", text, bytes);
-            var seen = await store.ReadAsync(keyspace.Name, id.Key, EventualLevel.Quorum, deadline.Left, context.RequestAborted);
+            var seen = await store.ReadAsync(keyspace.Name, id.Key, EventualLevels.DefaultOf(keyspace), deadline.Left, context.RequestAborted);
             if (seen.Failure is not null)
                 return seen.Failure;
             var result = await store.WriteAsync(

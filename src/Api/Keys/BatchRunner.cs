@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Api.Keys.Eventual;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -113,11 +114,11 @@ internal sealed class BatchRunner(
     {
         if (step.EventualWrite is { } write)
         {
-            var written = await eventual.WriteAsync(step.Keyspace, write, EventualLevel.Quorum, step.Idempotency, left, cancellationToken);
+            var written = await eventual.WriteAsync(step.Keyspace, write, EventualLevels.DefaultOf(keyspace), step.Idempotency, left, cancellationToken);
             return written.Failure is { } failure ? Failed(failure) : new BatchResult(Failure: null, Write: null, Read: null, written);
         }
 
-        var read = await eventual.ReadAsync(step.Keyspace, step.Key, EventualLevel.Quorum, left, cancellationToken);
+        var read = await eventual.ReadAsync(step.Keyspace, step.Key, EventualLevels.DefaultOf(keyspace), left, cancellationToken);
         if (read.Failure is { } refused)
             return Failed(refused);
         var content = states.Read(keyspace.Conflict, read.State, read.Now);

@@ -7,6 +7,7 @@ internal sealed class DeleteVerb : KeyspaceVerb
 {
     private readonly Argument<string> _key = KeyArgument();
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
+    private readonly Option<string> _level = LevelOption.Create();
 
     public DeleteVerb()
         : base("delete", """
@@ -17,12 +18,14 @@ internal sealed class DeleteVerb : KeyspaceVerb
     {
         Add(_key);
         Add(_ifVersion);
+        Add(_level);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var key = ToKey(context, context.Get(_key));
         var keyspace = Keyspace(context);
+        var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
         if (context.Get(_ifVersion) is { } version)
         {
             if (!await keyspace.TryDeleteAsync(key, version, cancellationToken))
@@ -30,7 +33,7 @@ internal sealed class DeleteVerb : KeyspaceVerb
         }
         else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
         {
-            await context.Connection.Client.EventualKeyspace(keyspace.Name).RemoveAsync(key, cancellationToken);
+            await context.Connection.Client.EventualKeyspace(keyspace.Name).AtOrDefault(level).RemoveAsync(key, cancellationToken);
         }
         else
         {

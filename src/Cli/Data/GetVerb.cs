@@ -14,6 +14,7 @@ internal sealed class GetVerb : KeyspaceVerb
 {
     private readonly Argument<string> _key = KeyArgument();
     private readonly Option<string> _asOf = AsOfOption();
+    private readonly Option<string> _level = LevelOption.Create();
 
     public GetVerb()
         : base("get", """
@@ -24,6 +25,7 @@ internal sealed class GetVerb : KeyspaceVerb
     {
         Add(_key);
         Add(_asOf);
+        Add(_level);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
@@ -43,8 +45,9 @@ internal sealed class GetVerb : KeyspaceVerb
     private async Task<List<Row>> ReadAsync(VerbContext context, Key key, CancellationToken cancellationToken)
     {
         var keyspace = Keyspace(context);
+        var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
         var path = Call.WithQuery(key.PathBelow("/v1/kv", keyspace.Name), context.Get(_asOf) is { } time ? $"asOf={Uri.EscapeDataString(time)}" : "");
-        var answer = await context.Connection.SendAsync(Call.Harmless(HttpMethod.Get, path), cancellationToken);
+        var answer = await context.Connection.SendAsync(Call.Harmless(HttpMethod.Get, path).At(level), cancellationToken);
         if (answer.Status == HttpStatusCode.MultipleChoices)
             return answer.Read(WireJson.Default.SiblingsDocument).Siblings.ConvertAll(sibling => new Row(key, sibling.ReadValue(), sibling.ExpiresAt, sibling.Version));
         return keyspace.ReadEntry(key, answer) is { } entry ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version)] : [];

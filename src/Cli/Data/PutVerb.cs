@@ -14,6 +14,7 @@ internal sealed class PutVerb : KeyspaceVerb
     private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration("--ttl", "The key disappears after this time, like 15m or 7d.");
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<bool> _ifAbsent = OptionTypes.Flag("--if-absent", "Only if the key does not exist.");
+    private readonly Option<string> _level = LevelOption.Create();
 
     public PutVerb()
         : base("put", """
@@ -29,6 +30,7 @@ internal sealed class PutVerb : KeyspaceVerb
         Add(_ttl);
         Add(_ifVersion);
         Add(_ifAbsent);
+        Add(_level);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
@@ -38,13 +40,14 @@ internal sealed class PutVerb : KeyspaceVerb
             throw new VerbException("Give --if-absent or --if-version, not both.");
         var value = await ReadValueAsync(context, cancellationToken);
         var keyspace = Keyspace(context);
+        var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
         string? version = null;
         if (ifAbsent)
             version = await keyspace.TryAddAsync(key, value, ttl, cancellationToken) ?? throw No(context, key, "exists already");
         else if (ifVersion is not null)
             version = await keyspace.TryUpdateAsync(key, value, ifVersion, ttl, cancellationToken) ?? throw No(context, key, $"does not have the version {ifVersion}");
         else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
-            await context.Connection.Client.EventualKeyspace(keyspace.Name).ReplaceAsync(key, value, ttl, cancellationToken);
+            await context.Connection.Client.EventualKeyspace(keyspace.Name).AtOrDefault(level).ReplaceAsync(key, value, ttl, cancellationToken);
         else
             version = await keyspace.PutAsync(key, value, ttl, cancellationToken);
         context.Output.Result(new { version }, version ?? "Stored.");

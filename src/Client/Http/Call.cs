@@ -77,10 +77,13 @@ internal sealed class Call
         return this;
     }
 
-    public Call At(EventualLevel level) => With("GrainDb-Consistency", level switch
+    public Call At(EventualLevel? level) => With("GrainDb-Consistency", level switch
     {
         EventualLevel.One => "one",
+        EventualLevel.Quorum => "quorum",
         EventualLevel.All => "all",
+        EventualLevel.Local => "local",
+        EventualLevel.Each => "each",
         _ => null,
     });
 

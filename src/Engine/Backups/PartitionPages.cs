@@ -9,11 +9,11 @@ namespace GrainDb.Engine.Backups;
 /// <summary>Merges the pages that the replicas of an eventual partition return for one position, as a read merges the states of one key. Pure.</summary>
 public static class PartitionPages
 {
-    /// <summary>Whether these replicas are a quorum; of both sets while the partition moves.</summary>
+    /// <summary>Whether these replicas are a quorum in every region; of both sets while the partition moves.</summary>
     public static bool IsQuorum(PartitionConfiguration configuration, Predicate<Guid> counts)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        return Levels.IsMet(configuration, EventualLevel.Quorum, counts);
+        return Levels.IsMet(configuration, EventualLevel.Each, counts);
     }
 
     /// <summary>Merges up to the end of the shortest page, because its replica may have newer states of the keys after that.</summary>

@@ -33,6 +33,9 @@ internal sealed class EventualCare(
     /// <summary>Comparisons that this node leads at a time.</summary>
     private const int MaxAtOnce = 4;
 
+    /// <summary>The same for partitions in several regions, whose comparisons mostly wait for the network. They have their own count, so that they delay no others.</summary>
+    private const int MaxFarAtOnce = 32;
+
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Pause after a comparison failed although all nodes are live.</summary>
@@ -48,6 +51,7 @@ internal sealed class EventualCare(
     private HashSet<string> _seen = new(StringComparer.Ordinal);
     private MetaSnapshot? _swept;
     private int _running;
+    private int _runningFar;
 
     /// <summary>Has this node's replica compared with all others soon.</summary>
     /// <returns>False when this node has no replica.</returns>
@@ -69,6 +73,7 @@ internal sealed class EventualCare(
             try
             {
                 RequestForArrivals();
+                transport.TakeMissed().ForEach(partition => CareOf(partition).NoteMissed());
                 ForgetGone();
                 Begin(stopping);
                 await replacement.ReplaceLostAsync(stopping);
@@ -112,14 +117,14 @@ internal sealed class EventualCare(
     {
         foreach (var partition in partitions.Own)
         {
-            if (Volatile.Read(ref _running) >= MaxAtOnce)
-                return;
+            if (Volatile.Read(ref RunningLike(partition)) >= (partition.Configuration.Regions is null ? MaxAtOnce : MaxFarAtOnce))
+                continue;
             var care = CareOf(partition.Range.Id);
             if (partition.Range.On(node.Name) is null)
                 care.RequestNewcomer(partition.On(node.Name)!.Id, isIdle: host.FindOpen(partition.Range.Id) is null, time);
             if (!care.TryBegin(host.FindOpen(partition.Range.Id), options, time))
                 continue;
-            Interlocked.Increment(ref _running);
+            Interlocked.Increment(ref RunningLike(partition));
             _ = Task.Run(() => LookAfterAsync(partition, care, stopping), CancellationToken.None);
         }
     }
@@ -142,7 +147,7 @@ internal sealed class EventualCare(
         finally
         {
             care.Leave();
-            Interlocked.Decrement(ref _running);
+            Interlocked.Decrement(ref RunningLike(partition));
         }
     }
 
@@ -188,11 +193,19 @@ internal sealed class EventualCare(
         EventualHostLog.Forgotten(logger, partition.Range.Id, forgotten);
     }
 
+    private ref int RunningLike(EventualPartition partition) => ref partition.Configuration.Regions is null ? ref _running : ref _runningFar;
+
     private bool IsWhole(EventualPartition partition) => partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
 
-    /// <summary>Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the others would then refuse its states.</summary>
+    /// <summary>
+    /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the others would then refuse its states. The wait for a lost
+    /// node ends, unless its whole region has left: that region may be cut off, and hold the only copies of what it writes meanwhile.
+    /// </summary>
     private bool HasLeft(EventualPartition partition) =>
-        meta.Current is { } snapshot && (snapshot.FindMove(partition.Range.Id)?.Leaving ?? []).Any(replica => !snapshot.IsGone(replica.Node));
+        meta.Current is { } snapshot && (snapshot.FindMove(partition.Range.Id)?.Leaving ?? []).Any(replica =>
+            !snapshot.IsGone(replica.Node)
+            || (snapshot.Members.Any(member => member.Name == replica.Node)
+                && (live.Find(replica.Node) is not null || EventualPartitions.IsGivenUp(snapshot, partition.Range, replica.Node))));
 
     private PartitionCare CareOf(RangeId partition) => _cares.GetOrAdd(partition, _ => new PartitionCare());
 }

@@ -31,6 +31,9 @@ internal sealed class EventualDeparture(
 
     private long? _looked;
 
+    /// <summary>Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range for hours.</summary>
+    private string? _problem;
+
     public async Task LeaveAsync(CancellationToken cancellationToken)
     {
         if ((_looked is { } last && time.GetElapsedTime(last) < Interval) || !FindLeft(meta.Current).Any())
@@ -38,12 +41,7 @@ internal sealed class EventualDeparture(
         _looked = time.GetTimestamp();
         try
         {
-            var gone = new HashSet<Guid>();
-            foreach (var (move, replica) in FindLeft(await meta.RefreshAsync(cancellationToken)).Take(MaxAtOnce).ToList())
-            {
-                if (await TryDeleteAsync(move, replica, cancellationToken))
-                    gone.Add(replica.Id);
-            }
+            var gone = await DeleteAsync([.. FindLeft(await meta.RefreshAsync(cancellationToken)).Take(MaxAtOnce)], cancellationToken);
 
             // The rows may have changed meanwhile; what is deleted stays so, and the next round finds it.
             var snapshot = await meta.RefreshAsync(cancellationToken);
@@ -51,11 +49,30 @@ internal sealed class EventualDeparture(
                 MetaRows.MoveKey(left.Move.Range), left.Move with { Leaving = [.. left.Move.Leaving!.Where(other => other != left.Replica)] }));
             if (gone.Count > 0)
                 await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken);
+            _problem = null;
         }
         catch (Exception exception) when (exception is GrainDbException or IOException or InvalidOperationException)
         {
-            EventualHostLog.NotDeleted(logger, exception.Message);
+            if (_problem != exception.Message)
+                EventualHostLog.NotDeleted(logger, exception.Message);
+            _problem = exception.Message;
         }
+    }
+
+    /// <summary>Deletes replicas one after the other, except those whose comparisons wait for other regions.</summary>
+    /// <returns>The replicas that are gone.</returns>
+    private async Task<HashSet<Guid>> DeleteAsync(List<(MoveRow Move, ReplicaDescriptor Replica)> left, CancellationToken cancellationToken)
+    {
+        List<Task<bool>> deletions = [];
+        foreach (var (move, replica) in left)
+        {
+            deletions.Add(TryDeleteAsync(move, replica, cancellationToken));
+            if (partitions.Find(move.Range)?.Configuration.Regions is null)
+                await ((Task)deletions[^1]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var areGone = await Task.WhenAll(deletions);
+        return [.. left.Where((_, index) => areGone[index]).Select(each => each.Replica.Id)];
     }
 
     private IEnumerable<(MoveRow Move, ReplicaDescriptor Replica)> FindLeft(MetaSnapshot? snapshot) => (snapshot?.Moves ?? [])

@@ -27,7 +27,7 @@ internal sealed record EventualPartition(KeyspaceDescriptor Keyspace, RangeDescr
 /// <summary>Partitions of active eventual keyspaces by this node's view of the meta range.</summary>
 internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
 {
-    /// <summary>Nodes without a replica that may keep hints for a partition: more than can be down while it serves.</summary>
+    /// <summary>Nodes of each region that have no replica and may keep hints for a partition: more than can be down while it serves.</summary>
     private const int MaxFallbacks = 4;
 
     private volatile View? _view;
@@ -38,8 +38,29 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
     /// <summary>All partitions of which this node holds a replica.</summary>
     public IReadOnlyList<EventualPartition> Own => Current()?.Own ?? [];
 
-    /// <summary>Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum has one of them.</summary>
-    public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range) => There(snapshot, range.Replicas).Length * 2 >= range.Replicas.Length;
+    /// <summary>
+    /// Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum of a region has one of them. A region that seems lost may only be cut
+    /// off, and go on writing. So the partition does without a region only if an operator has taken it out of the keyspace, and another region has enough.
+    /// </summary>
+    public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range)
+    {
+        var regions = range.Replicas
+            .GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
+            .Select(region => (HasEnough: There(snapshot, [.. region]).Length * 2 >= region.Count(), IsGivenUp: IsGivenUp(snapshot, range, region.First().Node)))
+            .ToList();
+        return regions.Exists(region => region.HasEnough) && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
+    }
+
+    /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
+    public static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
+        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
+
+    /// <summary>Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.</summary>
+    public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
+    {
+        var regions = nodes.Distinct(StringComparer.Ordinal).Where(name => snapshot.RegionOf(name) is not null).ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
+        return regions.Values.Distinct(StringComparer.Ordinal).Count() > 1 ? regions : null;
+    }
 
     private static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) => [.. replicas.Where(replica => !snapshot.Lost.Contains(replica.Node))];
 
@@ -76,16 +97,24 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
         {
             if (snapshot.FindRange(partition) is not { } range || snapshot.FindActive(range.Keyspace) is not { Keyspace: { Family: KeyspaceFamily.Eventual } keyspace })
                 return null;
-            var region = snapshot.FindNode(range.Replicas[0].Node)?.Region;
-            var ring = region is null ? null : snapshot.Rings.GetValueOrDefault(region);
-            var walk = ring?.GetNodes(RingRange.TokenOf(range.Keyspace, keyspace.Partitioning, range.Start), range.Replicas.Length + MaxFallbacks) ?? [];
-            var incoming = snapshot.FindMove(partition)?.Incoming ?? [];
-            var fallbacks = walk.Where(name => range.On(name) is null && !Array.Exists(incoming, replica => replica.Node == name)).Take(MaxFallbacks);
-            var configuration = new PartitionConfiguration(range.Generation, range.Replicas, incoming, [.. fallbacks]) { Coordinators = range.Coordinators };
-            var compared = snapshot.FindMove(partition) is not null && HasEnoughLeft(snapshot, range)
+            var move = snapshot.FindMove(partition);
+            var incoming = move?.Incoming ?? [];
+            string[] fallbacks = [.. range.Nodes.Select(snapshot.RegionOf).OfType<string>().Distinct(StringComparer.Ordinal).SelectMany(FallbacksIn)];
+            var configuration = new PartitionConfiguration(range.Generation, range.Replicas, incoming, fallbacks)
+            {
+                Coordinators = range.Coordinators,
+                Regions = RegionsOf(snapshot, [.. range.Nodes, .. incoming.Concat(move?.Leaving ?? []).Select(replica => replica.Node), .. fallbacks]),
+            };
+            var compared = move is not null && HasEnoughLeft(snapshot, range)
                 ? configuration with { Members = There(snapshot, range.Replicas), Incoming = There(snapshot, incoming) }
                 : configuration;
             return new(keyspace, range, configuration) { Compared = compared };
+
+            IEnumerable<string> FallbacksIn(string region)
+            {
+                var walk = snapshot.Rings.GetValueOrDefault(region)?.GetNodes(RingRange.TokenOf(range.Keyspace, keyspace.Partitioning, range.Start), range.Replicas.Length + MaxFallbacks);
+                return (walk ?? []).Where(name => range.On(name) is null && !Array.Exists(incoming, replica => replica.Node == name)).Take(MaxFallbacks);
+            }
         }
     }
 }

@@ -24,6 +24,9 @@ internal sealed class EventualReplacement(
 
     private long? _looked;
 
+    /// <summary>Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range for hours.</summary>
+    private string? _problem;
+
     public async Task ReplaceLostAsync(CancellationToken cancellationToken)
     {
         if (_looked is { } last && time.GetElapsedTime(last) < Interval)
@@ -34,10 +37,13 @@ internal sealed class EventualReplacement(
         try
         {
             await ReplaceAllAsync(cancellationToken);
+            _problem = null;
         }
         catch (Exception exception) when (exception is GrainDbException or IOException or InvalidOperationException)
         {
-            EventualHostLog.NotReplaced(logger, exception.Message);
+            if (_problem != exception.Message)
+                EventualHostLog.NotReplaced(logger, exception.Message);
+            _problem = exception.Message;
         }
     }
 

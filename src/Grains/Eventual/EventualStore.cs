@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Eventual;
 
 /// <summary>
 /// The data operations of eventual keyspaces. Keyspace and key give the partition; one of its replicas coordinates, this node's own if there is one. A write goes to a second
-/// replica only if the first certainly did nothing (<see cref="WriteForwarding"/>), a read to any that answers.
+/// replica only if the first certainly did nothing (<see cref="WriteForwarding"/>), a read to any that answers. Replicas of this region come first (<see cref="RegionRouting"/>).
 /// </summary>
 internal sealed class EventualStore(
     NodeOptions node,
@@ -117,9 +117,12 @@ internal sealed class EventualStore(
         EventualPartition partition, EventualWrite write, EventualLevel level, IdempotencyStamp? idempotency, TimeSpan left, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, left);
-        var configuration = partition.Configuration;
-        if (idempotency is not null)
-            configuration = configuration with { Members = [IdempotencyCoordinator.Of(configuration, write.Key.Span)], Incoming = [] };
+        var (configuration, region) = (partition.Configuration, ServingRegion(partition));
+        if (RegionFailure(configuration, region, level) is { } cutOff)
+            return EventualWriteResult.Failed(cutOff);
+        configuration = idempotency is null
+            ? RegionRouting.Candidates(configuration, region, level)
+            : configuration with { Members = [IdempotencyCoordinator.Of(configuration.Within(region), write.Key.Span)], Incoming = [] };
         return await new WriteForwarding(transport.IsReachable, PutAsync).RunAsync(configuration, node.Name);
 
         async Task<EventualWriteResult?> PutAsync(ReplicaDescriptor replica)
@@ -142,10 +145,15 @@ internal sealed class EventualStore(
     private async Task<EventualReadResult> ReadAsync(EventualPartition partition, ReadOnlyMemory<byte> key, EventualLevel level, TimeSpan left, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, left);
+        var region = ServingRegion(partition);
+        if (RegionFailure(partition.Configuration, region, level) is { } cutOff)
+            return EventualReadResult.Failed(cutOff);
         var last = EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive"));
         List<ReplicaDescriptor> candidates =
         [
-            .. partition.Configuration.All.Where(replica => replica.Node == node.Name || transport.IsReachable(replica.Node)).OrderBy(replica => replica.Node == node.Name ? 0 : 1),
+            .. RegionRouting.Candidates(partition.Configuration, region, level).All
+                .Where(replica => replica.Node == node.Name || transport.IsReachable(replica.Node))
+                .OrderBy(replica => replica.Node == node.Name ? 0 : 1),
         ];
         foreach (var replica in candidates)
         {
@@ -225,6 +233,13 @@ internal sealed class EventualStore(
             _ => (map, null),
         };
     }
+
+    private string ServingRegion(EventualPartition partition) => partition.Configuration.Regions is null
+        ? node.Region
+        : RegionRouting.Choose(partition.Configuration, node.Region, partition.Keyspace.Regions?.Copies ?? [], live.UnreachableRegionOf);
+
+    private Failure? RegionFailure(PartitionConfiguration configuration, string region, EventualLevel level) =>
+        live.UnreachableRegions.Count == 0 ? null : RegionRouting.Refusal(configuration, region, level, live.UnreachableRegionOf);
 
     private static Failure? LevelFailure(EventualLevel level, PartitionConfiguration configuration) =>
         level.Kind == EventualLevelKind.Count && (level.Count < 1 || level.Count > configuration.Members.Length)

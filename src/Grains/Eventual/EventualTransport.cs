@@ -19,6 +19,9 @@ internal sealed class EventualTransport(NodeOptions node, EventualAnswers answer
     private readonly ConcurrentDictionary<(RangeId Partition, string Node), MergeLane> _lanes = new();
     private readonly ConcurrentDictionary<string, MergeRoom> _rooms = new(StringComparer.Ordinal);
 
+    /// <summary>Replicas of other regions that have missed a state since they were last <see cref="TakeMissed">taken</see>.</summary>
+    private readonly ConcurrentDictionary<(RangeId Partition, string Node), bool> _missed = new();
+
     public bool IsReachable(string node) => live.Find(node) is not null;
 
     public Task<MergeAnswer?> MergeAsync(RangeId partition, ReplicaDescriptor to, MergeRequest request) =>
@@ -58,6 +61,11 @@ internal sealed class EventualTransport(NodeOptions node, EventualAnswers answer
     public Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request) =>
         CallNodeAsync(node, () => hints.CloseAsync(request), grain => grain.CloseHintsAsync(request));
 
+    public void NoteMissed(RangeId partition, ReplicaDescriptor replica) => _missed.TryAdd((partition, replica.Node), true);
+
+    /// <summary>Returns the partitions of which a replica on a live node has missed a state. Those of other nodes stay noted.</summary>
+    public List<RangeId> TakeMissed() => _missed.IsEmpty ? [] : [.. _missed.Keys.Where(missed => IsReachable(missed.Node) && _missed.TryRemove(missed, out _)).Select(missed => missed.Partition)];
+
     /// <summary>The replica's grain on a node.</summary>
     public IEventualReplicaGrain On(RangeId partition, string name) =>
         _voices.TryGetValue((partition, name), out var voice) ? voice : _voices[(partition, name)] = grains.GetGrain<IEventualReplicaGrain>(new ReplicaKey(partition, name).ToString());
@@ -69,6 +77,8 @@ internal sealed class EventualTransport(NodeOptions node, EventualAnswers answer
             _voices.TryRemove(to, out _);
         foreach (var to in _lanes.Keys.Where(to => isGone(to.Partition)))
             _lanes.TryRemove(to, out _);
+        foreach (var to in _missed.Keys.Where(to => isGone(to.Partition)))
+            _missed.TryRemove(to, out _);
     }
 
     private MergeLane LaneTo(RangeId partition, string to) => _lanes.GetOrAdd(

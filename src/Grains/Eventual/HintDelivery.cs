@@ -77,7 +77,8 @@ internal sealed class HintDelivery(
                 continue;
             var report = await handoff.RunAsync(target, stopping);
             instruments.Delivered(report);
-            EventualHostLog.Delivered(logger, report.Delivered, target.ToString(), report.Voided, report.IsComplete);
+            if (report.IsComplete || report.Delivered + report.Voided > 0)
+                EventualHostLog.Delivered(logger, report.Delivered, target.ToString(), report.Voided, report.IsComplete);
             _notBefore.Remove(target.Id);
             if (!report.IsComplete)
                 _notBefore[target.Id] = time.GetTimestamp() + (long)(Pause.TotalSeconds * time.TimestampFrequency);

@@ -8,9 +8,13 @@ internal sealed class PartitionCare
 {
     private static readonly TimeSpan NewcomerPause = TimeSpan.FromSeconds(5);
 
+    /// <summary>Least time between a comparison and one that follows because a replica has missed a state.</summary>
+    private static readonly TimeSpan MissedPause = TimeSpan.FromSeconds(2);
+
     private readonly Lock _gate = new();
     private bool _isBusy;
     private bool _isRequested;
+    private bool _hasMissed;
     private long _notBefore;
     private long? _compared;
     private long? _rounded;
@@ -23,6 +27,13 @@ internal sealed class PartitionCare
     {
         lock (_gate)
             (_isRequested, _notBefore) = (true, 0);
+    }
+
+    /// <summary>A replica of another region has missed a state, and no hint has it.</summary>
+    public void NoteMissed()
+    {
+        lock (_gate)
+            _hasMissed = true;
     }
 
     /// <summary>A replica is being moved here. The others wait for it, also when it is idle, and idle replicas are not compared otherwise.</summary>
@@ -45,10 +56,11 @@ internal sealed class PartitionCare
     {
         lock (_gate)
         {
-            if (_isBusy || time.GetTimestamp() < _notBefore || !(_isRequested || (open is not null && IsDue(open, options, time))))
+            var followsMiss = _hasMissed && (_compared is not { } last || time.GetElapsedTime(last) >= MissedPause);
+            if (_isBusy || (!followsMiss && (time.GetTimestamp() < _notBefore || !(_isRequested || (open is not null && IsDue(open, options, time))))))
                 return false;
             _isBusy = true;
-            _isRequested = false;
+            (_isRequested, _hasMissed) = (false, false);
             return true;
         }
     }

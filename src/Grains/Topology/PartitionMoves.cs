@@ -75,7 +75,11 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
             }
             else if (move.Incoming is { } incoming && incoming.Except(range.Replicas).ToList() is var fresh && fresh.TrueForAll(IsComplete))
             {
-                var before = new PartitionConfiguration(range.Generation, range.Replicas, [], []) { Coordinators = range.Coordinators };
+                var before = new PartitionConfiguration(range.Generation, range.Replicas, [], [])
+                {
+                    Coordinators = range.Coordinators,
+                    Regions = EventualPartitions.RegionsOf(snapshot, range.Nodes.Concat(move.Target)),
+                };
                 yield return MetaChange.Put(MetaRows.RangeKey(range.Id), range with
                 {
                     Generation = range.Generation + 1,

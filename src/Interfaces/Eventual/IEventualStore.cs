@@ -16,7 +16,7 @@ public interface IEventualStore
     /// <param name="write">What to write.</param>
     /// <param name="level">How many replicas must store it durably before the answer. It goes to all in any case.</param>
     /// <param name="idempotency">
-    /// Lets a repeated request take effect once; null for none. One replica then coordinates all requests with the same idempotency key, and stores the result
+    /// Lets a repeated request take effect once; null for none. One replica in each region then coordinates all requests with the same idempotency key, and stores the result
     /// with the effect. While that replica is down, the request fails with <see cref="Errors.ErrorCode.Unavailable"/> and has no effect.
     /// </param>
     /// <param name="timeout">Limit for the whole operation. A write that a replica may have stored by then is <see cref="Errors.ErrorCode.OutcomeUnknown"/>.</param>
@@ -29,7 +29,7 @@ public interface IEventualStore
         TimeSpan timeout,
         CancellationToken cancellationToken);
 
-    /// <summary>Reads one key from all replicas and merges their states.</summary>
+    /// <summary>Reads one key from all replicas, at level local from those of one region, and merges their states.</summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="level">How many replicas must answer. If more than one, so many also have the merged state before the answer.</param>

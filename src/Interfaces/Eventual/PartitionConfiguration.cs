@@ -18,6 +18,10 @@ public sealed record PartitionConfiguration(
     [Id(4)]
     public string[]? Coordinators { get; init; }
 
+    /// <summary>The region of each node that has a replica or takes hints; null if all are in one region.</summary>
+    [Id(5)]
+    public IReadOnlyDictionary<string, string>? Regions { get; init; }
+
     /// <summary>Whether the partition is moving.</summary>
     public bool IsJoint => Incoming.Length > 0;
 
@@ -26,4 +30,16 @@ public sealed record PartitionConfiguration(
 
     /// <summary>Whether a replica is one of them.</summary>
     public bool Contains(Guid replica) => Array.Exists(Members, member => member.Id == replica) || Array.Exists(Incoming, member => member.Id == replica);
+
+    /// <summary>The region of one of its nodes; empty if all are in one region.</summary>
+    public string RegionOf(string node) => Regions?.GetValueOrDefault(node) ?? "";
+
+    /// <summary>Returns the part that lies in a region; everything if all nodes are in one region, whatever its name.</summary>
+    public PartitionConfiguration Within(string region) => Regions is null ? this : this with
+    {
+        Members = Array.FindAll(Members, replica => RegionOf(replica.Node) == region),
+        Incoming = Array.FindAll(Incoming, replica => RegionOf(replica.Node) == region),
+        Fallbacks = Array.FindAll(Fallbacks, node => RegionOf(node) == region),
+        Coordinators = Array.FindAll(Coordinators ?? [], node => RegionOf(node) == region) is [_, ..] places ? places : null,
+    };
 }

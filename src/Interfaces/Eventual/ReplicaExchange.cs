@@ -117,7 +117,12 @@ public sealed record LeafRequest(
     [property: Id(1)] long Configuration,
     [property: Id(2)] int Leaf,
     [property: Id(3)] ReadOnlyMemory<byte>? After,
-    [property: Id(4)] int MaxBytes);
+    [property: Id(4)] int MaxBytes)
+{
+    /// <summary>More leaves. After the last page of <see cref="Leaf"/>, the answer has as many of them as fit whole, in this order. Null for none.</summary>
+    [Id(5)]
+    public int[]? Further { get; init; }
+}
 
 /// <summary>A key in a leaf.</summary>
 /// <param name="Key">The user's key.</param>
@@ -127,10 +132,15 @@ public readonly record struct LeafEntry([property: Id(0)] ReadOnlyMemory<byte> K
 
 /// <summary>Answer to <see cref="LeafRequest"/>.</summary>
 /// <param name="Outcome">The outcome.</param>
-/// <param name="Keys">The keys, ascending.</param>
+/// <param name="Keys">The keys, ascending in each leaf.</param>
 /// <param name="IsLast">Whether no other key of the leaf follows.</param>
 [GenerateSerializer, Immutable, Alias("graindb.leaf-answer")]
-public sealed record LeafAnswer([property: Id(0)] EventualOutcome Outcome, [property: Id(1)] LeafEntry[] Keys, [property: Id(2)] bool IsLast);
+public sealed record LeafAnswer([property: Id(0)] EventualOutcome Outcome, [property: Id(1)] LeafEntry[] Keys, [property: Id(2)] bool IsLast)
+{
+    /// <summary>Of how many leaves of <see cref="LeafRequest.Further"/> it has all keys.</summary>
+    [Id(3)]
+    public int Further { get; init; }
+}
 
 /// <summary>Asks for the states of keys.</summary>
 /// <param name="Replica">Incarnation of the intended replica.</param>

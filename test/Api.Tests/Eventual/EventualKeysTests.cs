@@ -114,6 +114,8 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [InlineData("one", EventualLevelKind.One, 0)]
     [InlineData("quorum", EventualLevelKind.Quorum, 0)]
     [InlineData("all", EventualLevelKind.All, 0)]
+    [InlineData("local", EventualLevelKind.Local, 0)]
+    [InlineData("each", EventualLevelKind.Each, 0)]
     [InlineData("r=2", EventualLevelKind.Count, 2)]
     public async Task A_read_waits_for_as_many_replicas_as_it_says(string level, EventualLevelKind kind, int count)
     {

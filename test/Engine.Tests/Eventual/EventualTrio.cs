@@ -22,10 +22,11 @@ internal sealed class EventualTrio
     private readonly Dictionary<string, FaultyFileSystem> _disks = [];
     private int _rounds;
 
-    public EventualTrio(ConflictPolicy policy = ConflictPolicy.Siblings)
+    public EventualTrio(ConflictPolicy policy = ConflictPolicy.Siblings, PartitionConfiguration? configuration = null)
     {
         Policy = policy;
-        foreach (var node in (string[])["node1", "node2", "node3", "node4", "node5"])
+        Configuration = configuration ?? Configuration;
+        foreach (var node in Configuration.Members.Select(member => member.Node).Concat(Configuration.Fallbacks))
         {
             _disks[node] = new FaultyFileSystem();
             Clocks[node] = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
@@ -58,6 +59,9 @@ internal sealed class EventualTrio
 
     /// <summary>Messages that arrived, by type.</summary>
     public List<object> Messages { get; } = [];
+
+    /// <summary>Replicas of other regions that missed a state and got no hint.</summary>
+    public List<ReplicaDescriptor> Missed { get; } = [];
 
     public EventualOptions Options { get; set; } = EventualOptions.Default with { BytesPerSecond = int.MaxValue };
 
@@ -173,6 +177,8 @@ internal sealed class EventualTrio
             await CallAsync<string>(to, "mark", async replica => await replica.MarkForRepairAsync() ? "noted" : "failed") is { } answer ? answer == "noted" : null;
 
         public async Task<HintAnswer?> StoreHintAsync(string node, Hint hint) => IsCut(node) ? null : await trio.Hints[node].StoreAsync(hint);
+
+        public void NoteMissed(RangeId partition, ReplicaDescriptor replica) => trio.Missed.Add(replica);
 
         public async Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request) => IsCut(node) ? null : await trio.Hints[node].CloseAsync(request);
 

@@ -25,6 +25,9 @@ internal sealed class EventualClient
     private readonly string _name;
     private int _puts;
 
+    /// <summary>The region of the present operation. Repetitions stay in it.</summary>
+    private int _region;
+
     public EventualClient(EventualCluster cluster, EventualHistory history, int number)
     {
         _cluster = cluster;
@@ -42,11 +45,14 @@ internal sealed class EventualClient
 
     private bool IsCounting => _cluster.Profile.Policy == ConflictPolicy.Counter;
 
+    private EventualLevel Majority => _cluster.Profile.Regions == 1 ? EventualLevel.Quorum : EventualLevel.Local;
+
     private async Task RunAsync()
     {
         while (_cluster.AreThingsBreaking)
         {
             var key = Keys[_random.Next(_cluster.Profile.Keys)];
+            _region = _cluster.Profile.Regions == 1 ? 0 : _random.Next(_cluster.Profile.Regions);
             if (_random.Next(2) == 0)
                 await ReadAsync(key);
             else if (IsCounting)
@@ -76,7 +82,7 @@ internal sealed class EventualClient
             return;
         Succeeded++;
         var set = result.State.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(result.State);
-        _history.Read(key, set, began, IsQuorum(level));
+        _history.Read(key, set, began, Majorities.Of(level, _region));
         _seen[key] = ContextOf(key, result.Context);
     }
 
@@ -96,7 +102,7 @@ internal sealed class EventualClient
         if (await SendAsync(write, level) is { Failure: null } result)
         {
             Succeeded++;
-            _history.Acknowledge(key, result, seen.Seen, IsQuorum(level), delete);
+            _history.Acknowledge(key, result, seen.Seen, Majorities.Of(level, _region), delete);
         }
     }
 
@@ -124,7 +130,7 @@ internal sealed class EventualClient
         if (result is { Failure: null })
         {
             Succeeded++;
-            _history.Fields.Acknowledge(operation, result, ContextOf(key, result.Context).Seen, IsQuorum(level));
+            _history.Fields.Acknowledge(operation, result, ContextOf(key, result.Context).Seen, Majorities.Of(level, _region));
         }
         else if (result is { Failure.Outcome: Outcome.NotApplied })
         {
@@ -136,7 +142,7 @@ internal sealed class EventualClient
     {
         var by = 1 + (long)_random.Next(9);
         var write = new EventualWrite { Key = Encoding.UTF8.GetBytes(key), Kind = EventualWriteKind.Operate, Operation = CrdtOperation.Increment(by) };
-        var level = _cluster.Profile.LosesDisks ? EventualLevel.Quorum : AnyLevel();
+        var level = _cluster.Profile.LosesDisks ? Majority : AnyLevel();
         var stamp = _cluster.Profile.Repeats ? new IdempotencyStamp(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"), (UInt128)by, default) : null;
         var result = await SendAsync(write, level, stamp);
 
@@ -163,9 +169,18 @@ internal sealed class EventualClient
     private static CausalContext ContextOf(string key, ReadOnlyMemory<byte> encoded) =>
         CausalContext.TryDecode(encoded, Encoding.UTF8.GetBytes(key), out var context, out var problem) ? context : throw new InvalidOperationException(problem);
 
-    private EventualNode AnyNode() => _cluster.Nodes[_random.Next(_cluster.Nodes.Count)];
+    private EventualNode AnyNode()
+    {
+        var perRegion = _cluster.Nodes.Count / _cluster.Profile.Regions;
+        return _cluster.Nodes[(_region * perRegion) + _random.Next(perRegion)];
+    }
 
-    private EventualLevel AnyLevel() => _random.Next(6) switch { 0 => EventualLevel.One, 1 => EventualLevel.All, _ => EventualLevel.Quorum };
-
-    private static bool IsQuorum(EventualLevel level) => level.Kind != EventualLevelKind.One;
+    private EventualLevel AnyLevel() => _random.Next(_cluster.Profile.Regions == 1 ? 6 : 10) switch
+    {
+        0 => EventualLevel.One,
+        1 => EventualLevel.All,
+        6 => EventualLevel.Quorum,
+        > 6 => EventualLevel.Each,
+        _ => Majority,
+    };
 }

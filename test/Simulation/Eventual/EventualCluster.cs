@@ -13,7 +13,11 @@ internal sealed class EventualCluster
 {
     private readonly List<EventualNode> _nodes;
     private readonly Random _random;
+    private readonly Dictionary<string, string>? _regions;
     private int _ids;
+
+    /// <summary>The region of which all nodes know that it is cut off.</summary>
+    private int? _unreachable;
 
     public EventualCluster(World world, EventualProfile profile)
     {
@@ -22,13 +26,17 @@ internal sealed class EventualCluster
         _random = world.NewRandom("cluster");
         Options = new EventualOptions { BytesPerSecond = 64 << 20, MaxBatchBytes = 400, MaxLeafBytes = 20, MaxTreeNodes = 8 };
         Network = new SimulatedNetwork(world, answer => $"{answer}") { Faults = profile.Network };
-        _nodes = [.. Enumerable.Range(1, 5).Select(number => new EventualNode(this, $"node{number}"))];
-        Publish(new PartitionConfiguration(1, [.. _nodes.Take(3).Select(node => new ReplicaDescriptor(node.Name, NewId()))], [], ["node4", "node5"]), atOnce: true);
+        var perRegion = profile.Regions == 1 ? 5 : 4;
+        _nodes = [.. Enumerable.Range(0, profile.Regions * perRegion).Select(index => new EventualNode(this, $"node{index + 1}") { Region = index / perRegion })];
+        _regions = profile.Regions == 1 ? null : _nodes.ToDictionary(node => node.Name, node => $"region{node.Region}");
+        Publish(ConfigurationOf(1, [.. _nodes.Where((_, index) => index % perRegion < 3).Select(node => new ReplicaDescriptor(node.Name, NewId()))]), atOnce: true);
         foreach (var node in _nodes)
             node.Start();
         foreach (var member in Newest.Members)
             Node(member.Node).Plan(member.Id, ReplicaStanding.First);
-        if (profile.Course == EventualCourse.None)
+        if (profile.Regions > 1)
+            Later(TroubleInterval, CutRegion);
+        if (profile.Course is EventualCourse.None or EventualCourse.Regions)
             Later(TroubleInterval, Trouble);
         else
             _ = new EventualCourses(this);
@@ -64,6 +72,10 @@ internal sealed class EventualCluster
     public bool IsWhole => Newest.All.All(replica => Node(replica.Node).Find(replica.Id) is { Standing: { NeedsRepair: false, IsJoined: true } });
 
     public EventualNode Node(string name) => _nodes.First(node => node.Name == name);
+
+    /// <summary>Whether one node takes another one for live.</summary>
+    public bool Reaches(string from, string to) =>
+        Node(to).IsUp && (_unreachable is not { } away || !AreThingsBreaking || (Node(from).Region == away) == (Node(to).Region == away));
 
     public Guid NewId() => new(++_ids * 7919, 0, 0, [0, 0, 0, 0, 0, 0, (byte)(_ids >> 8), (byte)_ids]);
 
@@ -136,6 +148,26 @@ internal sealed class EventualCluster
         Later(TroubleInterval, Trouble);
     }
 
+    /// <summary>Cuts a region off for some seconds. The nodes notice it after a while.</summary>
+    private void CutRegion()
+    {
+        if (!AreThingsBreaking)
+            return;
+        var (region, noticed) = (_random.Next(Profile.Regions), TimeSpan.FromMilliseconds(_random.Next(700)));
+        var links = _nodes.SelectMany(_ => _nodes, (from, to) => (From: from, To: to)).Where(link => (link.From.Region == region) != (link.To.Region == region)).ToList();
+        links.ForEach(link => Network.Cut(link.From.Name, link.To.Name));
+        Later(noticed, () => _unreachable = region);
+        Later(noticed + (TroubleInterval * 3), () =>
+        {
+            links.ForEach(link => Network.Mend(link.From.Name, link.To.Name));
+            _unreachable = null;
+            Later(TroubleInterval * 3, CutRegion);
+        });
+    }
+
+    private PartitionConfiguration ConfigurationOf(long version, ReplicaDescriptor[] members) =>
+        new(version, members, [], [.. _nodes.Select(node => node.Name).Except(members.Select(member => member.Node))]) { Regions = _regions };
+
     private void Cut(string from, string to, bool bothWays)
     {
         if (from == to)
@@ -187,7 +219,8 @@ internal sealed class EventualCluster
         if (Newest.IsJoint || !IsWhole)
             return;
         var leaving = _random.Next(Newest.Members.Length);
-        var to = Newest.Fallbacks[_random.Next(Newest.Fallbacks.Length)];
+        var spare = Newest.Within(Newest.RegionOf(Newest.Members[leaving].Node)).Fallbacks;
+        var to = spare[_random.Next(spare.Length)];
         var newcomer = new ReplicaDescriptor(to, NewId());
         Publish(
             Newest with
@@ -208,9 +241,8 @@ internal sealed class EventualCluster
         {
             Moves++;
             var gone = Newest.Members.Except(Newest.Incoming).ToList();
-            var fallbacks = _nodes.Select(node => node.Name).Except(Newest.Incoming.Select(member => member.Node)).ToArray();
             var coordinators = IdempotencyCoordinator.After(Newest, Newest.Incoming);
-            Publish(new PartitionConfiguration(Newest.Version + 1, Newest.Incoming, [], fallbacks) { Coordinators = coordinators }, atOnce: !AreThingsBreaking);
+            Publish(ConfigurationOf(Newest.Version + 1, Newest.Incoming) with { Coordinators = coordinators }, atOnce: !AreThingsBreaking);
             foreach (var replica in gone)
                 Later(TimeSpan.FromSeconds(3), () => Node(replica.Node).Leave(replica.Id));
         }

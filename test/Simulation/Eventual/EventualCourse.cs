@@ -23,4 +23,7 @@ internal enum EventualCourse
 
     /// <summary>All machines stop at once, again and again.</summary>
     PowerLoss,
+
+    /// <summary>Chance, with three replicas in each of two or three regions that are cut off from each other again and again. Only on request.</summary>
+    Regions,
 }

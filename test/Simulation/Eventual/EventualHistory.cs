@@ -15,7 +15,7 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     private readonly Dictionary<string, VersionVector> _attempted = []; // all that somebody had seen who wrote
     private readonly List<Acknowledged> _acknowledged = [];
     private readonly List<(string Key, long By, bool IsKnown)> _increments = [];
-    private readonly Dictionary<string, List<(Dot Dot, long Time)>> _shown = [];
+    private readonly Dictionary<string, List<(Dot Dot, long Time, Majorities Reached)>> _shown = [];
     private readonly HashSet<string> _deleted = [];
     private readonly Dictionary<string, Dot> _dots = [];
     private readonly Dictionary<(string Key, Dot Dot), string> _values = [];
@@ -27,9 +27,9 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     /// <param name="Dot">The write.</param>
     /// <param name="Seen">What its writer had seen.</param>
     /// <param name="Time">When it was acknowledged.</param>
-    /// <param name="AtQuorum">Whether a majority has it.</param>
+    /// <param name="Reached">The majorities that have it.</param>
     /// <param name="Deletes">Whether it is a tombstone, which may be forgotten: then what it superseded must not be there.</param>
-    private sealed record Acknowledged(string Key, Dot Dot, VersionVector Seen, long Time, bool AtQuorum, bool Deletes);
+    private sealed record Acknowledged(string Key, Dot Dot, VersionVector Seen, long Time, Majorities Reached, bool Deletes);
 
     public int Writes => _acknowledged.Count;
 
@@ -43,37 +43,37 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             _deleted.Add(key);
     }
 
-    public void Acknowledge(string key, EventualWriteResult result, VersionVector seen, bool atQuorum, bool deletes) =>
-        _acknowledged.Add(new(key, result.Dot, seen, world.Now, atQuorum, deletes));
+    public void Acknowledge(string key, EventualWriteResult result, VersionVector seen, Majorities reached, bool deletes) =>
+        _acknowledged.Add(new(key, result.Dot, seen, world.Now, reached, deletes));
 
     public void Increment(string key, long by, bool isKnown) => _increments.Add((key, by, isKnown));
 
     /// <summary>A read by a majority that began at a time.</summary>
-    public void Read(string key, DottedSet set, long began, bool atQuorum)
+    public void Read(string key, DottedSet set, long began, Majorities reached)
     {
         Reads++;
         if (profile.HasFields)
         {
-            Fields.Read(key, set, began, atQuorum);
+            Fields.Read(key, set, began, reached);
             return;
         }
 
         Note(key, set);
-        if (profile.Sloppy || !atQuorum || profile.Policy == ConflictPolicy.Counter)
+        if (profile.Sloppy || reached.IsNone || profile.Policy == ConflictPolicy.Counter)
             return;
-        foreach (var write in _acknowledged.Where(write => write.Key == key && write.AtQuorum && !write.Deletes && write.Time < began))
+        foreach (var write in _acknowledged.Where(write => write.Key == key && write.Reached.Overlaps(reached) && !write.Deletes && write.Time < began))
             CheckVisible(set, key, write.Dot, "was acknowledged by a majority");
         var shown = _shown.TryGetValue(key, out var before) ? before : _shown[key] = [];
-        foreach (var (dot, time) in shown)
+        foreach (var (dot, time, stored) in shown)
         {
-            if (time < began)
+            if (time < began && stored.Overlaps(reached))
                 CheckVisible(set, key, dot, "was read from a majority");
         }
 
-        foreach (var write in _acknowledged.Where(write => write.Key == key && write.AtQuorum && write.Time < began && profile.Policy == ConflictPolicy.Siblings))
+        foreach (var write in _acknowledged.Where(write => write.Key == key && write.Reached.Overlaps(reached) && write.Time < began && profile.Policy == ConflictPolicy.Siblings))
             CheckGone(set, write);
-        shown.AddRange(set.Siblings.Where(sibling => !sibling.IsTombstone).Select(sibling => (sibling.Dot, world.Now)));
-        _shown[key] = [.. shown.DistinctBy(each => each.Dot)];
+        shown.AddRange(set.Siblings.Where(sibling => !sibling.IsTombstone).Select(sibling => (sibling.Dot, world.Now, reached)));
+        _shown[key] = [.. shown.DistinctBy(each => (each.Dot, each.Reached))];
     }
 
     /// <summary>Everything has come to rest.</summary>
@@ -95,7 +95,7 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             return;
         }
 
-        foreach (var write in _acknowledged.Where(write => write.Key == key && (write.AtQuorum || !profile.LosesDisks)))
+        foreach (var write in _acknowledged.Where(write => write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks)))
         {
             if (!write.Deletes)
                 CheckVisible(set, key, write.Dot, "was acknowledged");

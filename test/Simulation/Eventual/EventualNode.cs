@@ -41,6 +41,9 @@ internal sealed class EventualNode
 
     public string Name { get; }
 
+    /// <summary>Counted from 0.</summary>
+    public int Region { get; init; }
+
     public ClockFaults Clocks { get; }
 
     public FaultyFileSystem Disk { get; private set; }
@@ -145,12 +148,13 @@ internal sealed class EventualNode
                 : await _cluster.Network.CallAsync(
                     Process!, replica.Node, "coordinate",
                     () => new ValueTask<EventualWriteResult>(_cluster.Node(replica.Node).CoordinateAsync(replica.Id, write, level, stamp)),
-                    RequestPatience, mayRepeat: false)).RunAsync(stamp is null ? View : View with { Members = [IdempotencyCoordinator.Of(View, write.Key.Span)] }, Name);
+                    RequestPatience, mayRepeat: false)).RunAsync(
+            stamp is null ? Candidates(level) : View with { Members = [IdempotencyCoordinator.Of(View.Within(View.RegionOf(Name)), write.Key.Span)] }, Name);
 
     /// <summary>Carries a client's read out, at the own replica or another one.</summary>
     public async Task<EventualReadResult?> ReadAsync(ReadOnlyMemory<byte> key, EventualLevel level)
     {
-        foreach (var replica in View.All.OrderBy(replica => replica.Node == Name ? 0 : 1))
+        foreach (var replica in Candidates(level).All.OrderBy(replica => replica.Node == Name ? 0 : 1))
         {
             if (replica.Node == Name)
                 return await CoordinateReadAsync(replica.Id, key, level);
@@ -177,6 +181,8 @@ internal sealed class EventualNode
     private static WalOptions SmallLog { get; } = WalOptions.Default with { FirstSegmentBytes = 2048, MaxSegmentBytes = 8192, MinCheckpointBytes = 16 << 10, ReservedFreeBytes = 0 };
 
     private static GroupCommitOptions SmallCommits { get; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
+
+    private PartitionConfiguration Candidates(EventualLevel level) => RegionRouting.Candidates(View, View.RegionOf(Name), level);
 
     private async Task<EventualWriteResult> CoordinateAsync(Guid id, EventualWrite write, EventualLevel level, IdempotencyStamp? stamp) =>
         Find(id) is { } replica

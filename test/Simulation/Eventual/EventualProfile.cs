@@ -32,6 +32,9 @@ internal sealed record EventualProfile
     /// <summary>Instead of chance.</summary>
     public EventualCourse Course { get; init; }
 
+    /// <summary>How many regions hold replicas.</summary>
+    public int Regions { get; init; } = 1;
+
     /// <summary>Keys that the clients use.</summary>
     public int Keys { get; init; } = 4;
 
@@ -64,7 +67,9 @@ internal sealed record EventualProfile
     /// <param name="policy">The policy that is wanted; null for any.</param>
     public static EventualProfile Draw(Random random, EventualCourse? course, ConflictPolicy? policy)
     {
-        course ??= random.Next(4) == 0 ? (EventualCourse)random.Next(1, Enum.GetValues<EventualCourse>().Length) : EventualCourse.None;
+        course ??= random.Next(4) == 0 ? (EventualCourse)random.Next(1, (int)EventualCourse.Regions) : EventualCourse.None;
+        if (course == EventualCourse.Regions)
+            return Draw(random, EventualCourse.None, policy) with { Course = EventualCourse.Regions, Regions = 2 + random.Next(2), LongestPause = TimeSpan.FromMilliseconds(200) };
         if (course is { } chosen and not EventualCourse.None)
             return OfCourse(chosen, random) with { Policy = policy ?? ConflictPolicy.Siblings };
         var sloppy = random.Next(4) == 0;

@@ -17,7 +17,7 @@ internal sealed class EventualTransport(EventualCluster cluster, SimulatedProces
     private readonly Dictionary<ReplicaDescriptor, MergeLane> _lanes = [];
     private readonly Dictionary<string, MergeRoom> _rooms = [];
 
-    public bool IsReachable(string node) => cluster.Node(node).IsUp;
+    public bool IsReachable(string node) => cluster.Reaches(process.Name, node);
 
     public Task<MergeAnswer?> MergeAsync(RangeId partition, ReplicaDescriptor to, MergeRequest request)
     {

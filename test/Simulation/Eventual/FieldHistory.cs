@@ -25,31 +25,31 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
     /// <summary>It certainly had none.</summary>
     public void Refuse(FieldOperation operation) => _operations.Remove(operation);
 
-    public void Acknowledge(FieldOperation operation, EventualWriteResult result, VersionVector coordinatorSaw, bool atQuorum)
+    public void Acknowledge(FieldOperation operation, EventualWriteResult result, VersionVector coordinatorSaw, Majorities reached)
     {
         operation.IsAcknowledged = true;
         operation.Seen ??= coordinatorSaw;
-        (operation.Dot, operation.Timestamp, operation.Time, operation.AtQuorum) = (result.Dot, result.Version, world.Now, atQuorum);
+        (operation.Dot, operation.Timestamp, operation.Time, operation.Reached) = (result.Dot, result.Version, world.Now, reached);
     }
 
     /// <summary>A read that began at a time.</summary>
-    public void Read(string key, DottedSet set, long began, bool atQuorum)
+    public void Read(string key, DottedSet set, long began, Majorities reached)
     {
         var map = CrdtReading.Map(set);
         Note(key, map);
-        if (profile.Sloppy || !atQuorum)
+        if (profile.Sloppy || reached.IsNone)
             return;
-        foreach (var operation in _operations.Where(operation => operation is { IsAcknowledged: true, AtQuorum: true } && operation.Key == key && operation.Time < began))
+        foreach (var operation in _operations.Where(operation => operation.IsAcknowledged && operation.Reached.Overlaps(reached) && operation.Key == key && operation.Time < began))
             Check(map, operation);
         foreach (var name in map.Names.Select(Text))
         {
             if (!_shown.TryGetValue((key, name), out var before))
                 _shown.Add((key, name), before = []);
-            foreach (var shown in before.Where(shown => shown.Time < began))
+            foreach (var shown in before.Where(shown => shown.Time < began && shown.Reached.Overlaps(reached)))
                 CheckVisible(map, key, name, shown.Dot, shown.Timestamp, "was read from a majority");
             var winner = map.WinnerOf(Bytes(name))!.Value;
-            if (!before.Exists(shown => shown.Dot == winner.Dot))
-                before.Add(new(winner.Dot, winner.Timestamp, world.Now));
+            if (!before.Exists(shown => shown.Dot == winner.Dot && shown.Reached == reached))
+                before.Add(new(winner.Dot, winner.Timestamp, world.Now, reached));
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
     {
         var map = CrdtReading.Map(set);
         Note(key, map);
-        foreach (var operation in _operations.Where(operation => operation.IsAcknowledged && operation.Key == key && (operation.AtQuorum || !profile.LosesDisks)))
+        foreach (var operation in _operations.Where(operation => operation.IsAcknowledged && operation.Key == key && (!operation.Reached.IsNone || !profile.LosesDisks)))
         {
             Check(map, operation);
             if (HasValues && !operation.Removes)
@@ -117,5 +117,5 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
         }
     }
 
-    private readonly record struct Shown(Dot Dot, Timestamp Timestamp, long Time);
+    private readonly record struct Shown(Dot Dot, Timestamp Timestamp, long Time, Majorities Reached);
 }

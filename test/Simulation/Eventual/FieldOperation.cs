@@ -23,8 +23,8 @@ internal sealed record FieldOperation(string Key, IReadOnlyList<string>? Names, 
     /// <summary>When it was acknowledged.</summary>
     public long Time { get; set; }
 
-    /// <summary>Whether a majority has it.</summary>
-    public bool AtQuorum { get; set; }
+    /// <summary>The majorities that have it.</summary>
+    public Majorities Reached { get; set; }
 
     public bool Touches(string key, string name) => Key == key && (Names is null || Names.Contains(name));
 

@@ -14,8 +14,9 @@ public sealed record CrdtView(string Type, JsonElement Value, string Context);
 internal static class EventualDocs
 {
     public const string ReadLevels = "On eventual keyspaces one, quorum (default), all or r=n: so many replicas must answer. "
-        + "If more than one, they also have the returned state before the answer.";
-    public const string WriteLevels = "On eventual keyspaces one, quorum (default), all or w=n: the write must be durable on so many replicas.";
+        + "If more than one, they also have the returned state before the answer. " + RegionLevels;
+    public const string WriteLevels = "On eventual keyspaces one, quorum (default), all or w=n: the write must be durable on so many replicas. " + RegionLevels;
+    public const string RegionLevels = "local is a majority in the region that was asked, and the default if the keyspace names regions. each is a majority in every region.";
     public const string ContextText = "On eventual keyspaces: the context from an earlier answer for the key. "
         + "The write replaces the values that the context has seen. Others stay beside the new value.";
     public const string ContextAnswer = "On eventual keyspaces: the context for the next write of the key. Also present with 404 for a deleted key.";

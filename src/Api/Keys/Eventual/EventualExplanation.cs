@@ -38,7 +38,7 @@ public sealed record EventualVoteView
 /// <summary>Explains how a write of an eventual key was carried out.</summary>
 public sealed record EventualWriteExplanation
 {
-    [Description("The requested consistency: one, quorum, all or w=n.")]
+    [Description("The requested consistency: one, quorum, all, local, each or w=n.")]
     public required string Level { get; init; }
 
     [Description("Number of replicas that had to store the write.")]
@@ -64,7 +64,7 @@ public sealed record EventualWriteExplanation
     internal static EventualWriteExplanation Of(EventualRequest request, EventualWriteResult result) => new()
     {
         Level = EventualLevels.NameOf(request.Level, write: true),
-        Needed = request.Level.Needed(request.Keyspace.ReplicationFactor),
+        Needed = EventualLevels.Needed(request.Level, request.Keyspace),
         Version = result.Version.ToString(),
         Dot = DotText.Format(result.Dot),
         Existed = result.Existed,
@@ -84,7 +84,7 @@ public sealed record EventualValueView(string Version, string Dot, string Conten
 /// <summary>Explains how a read of an eventual key was served. Replaces the value.</summary>
 public sealed record EventualReadExplanation
 {
-    [Description("The requested consistency: one, quorum, all or r=n.")]
+    [Description("The requested consistency: one, quorum, all, local, each or r=n.")]
     public required string Level { get; init; }
 
     [Description("Number of replicas that had to answer.")]
@@ -110,7 +110,7 @@ public sealed record EventualReadExplanation
     internal static EventualReadExplanation Of(EventualRequest request, EventualReadResult result, EventualContent content) => new()
     {
         Level = EventualLevels.NameOf(request.Level, write: false),
-        Needed = request.Level.Needed(request.Keyspace.ReplicationFactor),
+        Needed = EventualLevels.Needed(request.Level, request.Keyspace),
         Found = content.Exists,
         Values = [.. content.Values.Select(value => new EventualValueView(value.Version.ToString(), DotText.Format(value.Dot), MediaType.ToServe(value.ContentType), value.Value.Length))],
         Context = result.Context.IsEmpty || result.State.IsEmpty ? null : ContextText.Format(result.Context),

@@ -43,6 +43,11 @@ public interface IEventualTransport
     /// <summary>Gives a hint to a node, which may be this one.</summary>
     Task<HintAnswer?> StoreHintAsync(string node, Hint hint);
 
+    /// <summary>Notes that a replica of another region has missed a state and gets no hint. A comparison should follow as soon as its node can be reached.</summary>
+    void NoteMissed(RangeId partition, ReplicaDescriptor replica)
+    {
+    }
+
     /// <summary>Deletes hints of a partition on a node, which may be this one.</summary>
     Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request);
 }

@@ -9,13 +9,23 @@ namespace GrainDb.Engine.Eventual;
 /// </summary>
 internal static class Levels
 {
+    /// <summary>Returns the replicas that count for a request which a node coordinates: at level local those of its region, otherwise all.</summary>
+    public static PartitionConfiguration Counted(PartitionConfiguration configuration, EventualLevel level, string node) =>
+        level.Kind == EventualLevelKind.Local ? configuration.Within(configuration.RegionOf(node)) : configuration;
+
+    /// <summary>Decides for a write. The configuration is that of <see cref="Counted"/>.</summary>
     public static bool IsMet(PartitionConfiguration configuration, EventualLevel level, Predicate<Guid> counts) =>
-        IsMet(configuration.Members, level, counts, less: 0)
-        && (!configuration.IsJoint || EventualFaults.SingleSet || IsMet(configuration.Incoming, level, counts, less: 0));
+        IsMetIn(configuration, configuration.Members, level, counts)
+        && (!configuration.IsJoint || EventualFaults.SingleSet || IsMetIn(configuration, configuration.Incoming, level, counts));
 
     /// <summary>Decides the same for a read.</summary>
     public static bool IsReadMet(PartitionConfiguration configuration, EventualLevel level, Predicate<Guid> counts) =>
         EventualFaults.ReadOneLess ? IsMet(configuration.Members, level, counts, less: 1) : IsMet(configuration, level, counts);
+
+    private static bool IsMetIn(PartitionConfiguration configuration, ReplicaDescriptor[] replicas, EventualLevel level, Predicate<Guid> counts) =>
+        level.Kind == EventualLevelKind.Each && !EventualFaults.EachAsQuorum
+            ? replicas.GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal).All(region => IsMet([.. region], level, counts, less: 0))
+            : IsMet(replicas, level, counts, less: 0);
 
     private static bool IsMet(ReplicaDescriptor[] replicas, EventualLevel level, Predicate<Guid> counts, int less) =>
         replicas.Count(replica => counts(replica.Id)) >= Math.Max(1, level.Needed(replicas.Length) - less);

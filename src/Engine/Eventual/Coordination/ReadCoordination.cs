@@ -6,9 +6,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Coordinates one read of an eventual key, on a replica of its partition. The steps: (1) Ask all replicas. (2) Once enough have answered for the level, merge
-/// their states. (3) Above level one, send the merged state to the replicas that lack it, and wait until enough have it, so that no later read of the same
-/// level sees less. (4) Answer the caller. Then repair the remaining replicas that are behind or answered late.
+/// Coordinates one read of an eventual key, on a replica of its partition. The steps: (1) Ask all replicas, at level local those of this region. (2) Once enough have
+/// answered for the level, merge their states. (3) Above level one, send the merged state to the replicas that lack it, and wait until enough have it, so that no later
+/// read of the same level sees less. (4) Answer the caller. Then repair the remaining replicas that are behind or answered late.
 /// <para>
 /// Replicas that need a repair are merged and repaired, but do not count for the level. The repairs carry the lowest epoch of the merged states, so they cannot
 /// bring back a key whose tombstone was collected meanwhile. If a replica refuses them for that reason, the read begins again. It also begins again, after a
@@ -54,7 +54,7 @@ public sealed class ReadCoordination
         _options = options;
         _clock = clock;
         _time = time;
-        _configuration = configuration;
+        _configuration = Levels.Counted(configuration, level, node);
         _level = level;
     }
 

@@ -15,6 +15,7 @@ namespace GrainDb.Engine.Eventual;
 /// acknowledgements its outcome is unknown, and giving it to another replica would write it twice. After a crash the state is here, and perhaps elsewhere, and
 /// comparisons of replicas spread it.
 /// </para>
+/// <para>At level local the state goes to all regions too, but the answer depends only on the replicas of this one.</para>
 /// </summary>
 public sealed class WriteCoordination
 {
@@ -27,6 +28,10 @@ public sealed class WriteCoordination
     private readonly TimeProvider _time;
     private readonly string _node;
     private readonly PartitionConfiguration _configuration;
+
+    /// <summary>The replicas that count for the level.</summary>
+    private readonly PartitionConfiguration _counted;
+
     private readonly EventualLevel _level;
     private readonly bool _sloppy;
     private readonly TaskCompletionSource _decided = new();
@@ -63,6 +68,7 @@ public sealed class WriteCoordination
         _options = options;
         _time = time;
         _configuration = configuration;
+        _counted = Levels.Counted(configuration, level, node);
         _level = level;
         _sloppy = sloppy;
     }
@@ -85,7 +91,7 @@ public sealed class WriteCoordination
         ArgumentNullException.ThrowIfNull(write);
         if (!_configuration.Contains(_replica.Id))
             return EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition"));
-        if (!_sloppy && !Levels.IsMet(_configuration, _level, id => id == _replica.Id || IsReachable(id)))
+        if (!_sloppy && !Levels.IsMet(_counted, _level, id => id == _replica.Id || IsReachable(id)))
             return EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "too few replicas are available for this level; nothing was written"));
         var started = _time.GetTimestamp();
         if (await PrepareAsync(write, idempotency, started, patience) is { } unheard)
@@ -120,7 +126,7 @@ public sealed class WriteCoordination
         if (!mayBeDone && !_replica.LacksWhatGoes(write))
             return null;
         var inquiry = new WriteInquiry(_replica, _transport, _time, _configuration);
-        var failure = mayBeDone ? await inquiry.AskForRequestAsync(idempotency!, Left(started, patience) / 2) : null;
+        var failure = mayBeDone ? await inquiry.AskForRequestAsync(idempotency!, _counted, Left(started, patience) / 2) : null;
         if (failure is null && _replica.LacksWhatGoes(write) && !IsKnown(idempotency))
             failure = await inquiry.CatchUpAsync(write, Left(started, patience) / 2);
         Ended = inquiry.Ended;
@@ -147,7 +153,7 @@ public sealed class WriteCoordination
             _replies[_replica.Id] = EventualReply.Ok;
             if (local.State.IsEmpty)
                 others.ForEach(replica => _replies[replica.Id] = EventualReply.Ok); // every replica had this tombstone, and it was collected
-            _open = local.State.IsEmpty ? 0 : others.Count;
+            _open = local.State.IsEmpty ? 0 : others.Count(replica => _counted.Contains(replica.Id));
         }
 
         Decide();
@@ -161,10 +167,11 @@ public sealed class WriteCoordination
     {
         var reply = await SendAsync(to, state, local.Epoch, local.Request);
         Note(to, reply);
+        var counts = _counted.Contains(to.Id);
         if (reply != EventualReply.Ok)
-            await Task.WhenAll(HintAsync(to, state, local.Epoch), RepeatAsync(to, state, local));
+            await Task.WhenAll(HintAsync(to, state, local.Epoch), counts ? RepeatAsync(to, state, local) : Task.CompletedTask);
         lock (_gate)
-            _open--;
+            _open -= counts ? 1 : 0;
         Decide();
     }
 
@@ -195,7 +202,7 @@ public sealed class WriteCoordination
                 return EventualReply.Timeout;
             if (answer.Outcome == EventualOutcome.Done)
                 return EventualReply.Ok;
-            if (answer.Outcome is EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica)
+            if (answer.Outcome is EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica && _counted.Contains(to.Id))
                 Volatile.Write(ref _isOutdated, true);
             if (answer.Outcome != EventualOutcome.OldEpoch)
                 return EventualReply.Error;
@@ -211,13 +218,19 @@ public sealed class WriteCoordination
     }
 
     /// <summary>
-    /// Asks another node to store a hint. Each fallback node stands for one replica, and may count for the level. This node stores the last hint itself; that
-    /// one never counts, because this node already has the state.
+    /// Asks another node to store a hint. Each fallback node stands for one replica of its own region, and may count for the level. This node stores the last hint
+    /// itself; that one never counts, because this node already has the state.
+    /// <para>
+    /// A replica of another region gets a hint only if that may count for the level; otherwise a comparison brings it the state. In a long cut its hints would
+    /// use up the quota. Their loss would then keep all replicas of its region from counting for reads.
+    /// </para>
     /// </summary>
     private async Task HintAsync(ReplicaDescriptor target, KeyState state, long epoch)
     {
         var hint = new Hint(_replica.Partition, target, state.Key, state.State, epoch);
-        foreach (var node in _configuration.Fallbacks)
+        var region = _configuration.RegionOf(target.Node);
+        var isNear = region == _configuration.RegionOf(_node);
+        foreach (var node in isNear || (_sloppy && _counted.Contains(target.Id)) ? _configuration.Within(region).Fallbacks : [])
         {
             lock (_gate)
             {
@@ -232,7 +245,10 @@ public sealed class WriteCoordination
             }
         }
 
-        await _transport.StoreHintAsync(_node, hint);
+        if (isNear)
+            await _transport.StoreHintAsync(_node, hint);
+        else
+            _transport.NoteMissed(_replica.Partition, target);
     }
 
     /// <summary>Records the reply of a replica. Once a replica has the state, this does not change.</summary>
@@ -256,7 +272,9 @@ public sealed class WriteCoordination
             _decided.TrySetResult();
     }
 
-    private bool IsMet() => Levels.IsMet(_configuration, _level, id => _replies.TryGetValue(id, out var reply) && (reply == EventualReply.Ok || (_sloppy && reply == EventualReply.Hinted)));
+    private bool IsMet() =>
+        Levels.IsMet(_counted, _level, id => _replies.TryGetValue(id, out var reply) && (reply == EventualReply.Ok || (_sloppy && reply == EventualReply.Hinted)))
+        || (EventualFaults.CountFarReplicas && _replies.Values.Count(reply => reply == EventualReply.Ok) >= _level.Needed(_counted.Members.Length));
 
     private async Task WaitAsync(TimeSpan patience)
     {

@@ -21,11 +21,14 @@ internal sealed class WriteInquiry(EventualReplica replica, IEventualTransport t
     /// other replica has the result, none has the state either, unless it came by a comparison.
     /// </summary>
     /// <param name="idempotency">The request.</param>
+    /// <param name="among">The replicas to ask: at level local those of this region.</param>
     /// <param name="patience">How long to wait for answers.</param>
     /// <returns>Null if the answer is known, otherwise the reason why not.</returns>
-    public async Task<Failure?> AskForRequestAsync(IdempotencyStamp idempotency, TimeSpan patience)
+    public async Task<Failure?> AskForRequestAsync(IdempotencyStamp idempotency, PartitionConfiguration among, TimeSpan patience)
     {
+        var asked = _others.FindAll(other => among.Contains(other.Id));
         var answers = await AskAllAsync(
+            asked,
             other => transport.FindRequestAsync(replica.Partition, other, new RequestQuery(other.Id, configuration.Version, idempotency.Key) { OtherKey = idempotency.OtherKey }),
             answer => answer?.Result is not null,
             patience);
@@ -35,7 +38,7 @@ internal sealed class WriteInquiry(EventualReplica replica, IEventualTransport t
             return own.Outcome == EventualOutcome.Done ? null : ToFailure(isOld: false, own.Detail, "");
         }
 
-        return answers.Count == _others.Count && answers.TrueForAll(answer => answer is { Outcome: EventualOutcome.Done })
+        return answers.Count == asked.Count && answers.TrueForAll(answer => answer is { Outcome: EventualOutcome.Done })
             ? null
             : ToFailure(
                 answers.Exists(answer => answer is { Outcome: EventualOutcome.OldConfiguration }),
@@ -45,14 +48,14 @@ internal sealed class WriteInquiry(EventualReplica replica, IEventualTransport t
 
     /// <summary>
     /// Fetches the state that a removal must remove. If all other replicas have answered, the part that is still missing no longer exists: it was collected or
-    /// lost.
+    /// lost. So it asks other regions at level local too: the context may come from there.
     /// </summary>
     /// <param name="write">The removal.</param>
     /// <param name="patience">How long to wait for answers.</param>
     /// <returns>Null if the removal can be carried out, otherwise the reason why it might have no effect.</returns>
     public async Task<Failure?> CatchUpAsync(EventualWrite write, TimeSpan patience)
     {
-        var fetched = await AskAllAsync(other => FetchAsync(other, write.Key), _ => !replica.LacksWhatGoes(write), patience);
+        var fetched = await AskAllAsync(_others, other => FetchAsync(other, write.Key), _ => !replica.LacksWhatGoes(write), patience);
         return !replica.LacksWhatGoes(write) || (fetched.Count == _others.Count && fetched.TrueForAll(each => each.IsTaken))
             ? null
             : ToFailure(
@@ -72,11 +75,11 @@ internal sealed class WriteInquiry(EventualReplica replica, IEventualTransport t
         return new(own.Outcome == EventualOutcome.Done, IsOld: false, own.Outcome == EventualOutcome.Done ? null : own.Detail);
     }
 
-    /// <summary>Asks all other replicas.</summary>
+    /// <summary>Asks replicas, all at once.</summary>
     /// <returns>The answers until one was sufficient or the time was up.</returns>
-    private async Task<List<T>> AskAllAsync<T>(Func<ReplicaDescriptor, Task<T>> ask, Func<T, bool> isEnough, TimeSpan patience)
+    private async Task<List<T>> AskAllAsync<T>(List<ReplicaDescriptor> asked, Func<ReplicaDescriptor, Task<T>> ask, Func<T, bool> isEnough, TimeSpan patience)
     {
-        List<Task<T>> waiting = [.. _others.Select(ask)];
+        List<Task<T>> waiting = [.. asked.Select(ask)];
         Ended = Task.WhenAll([Ended, .. waiting]);
         List<T> answers = [];
         using var enough = new CancellationTokenSource();

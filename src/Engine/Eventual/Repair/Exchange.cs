@@ -16,6 +16,9 @@ internal sealed class Exchange
 {
     private const int HashBytes = sizeof(ulong);
 
+    /// <summary>Most further leaves in one request.</summary>
+    private const int MaxFurtherLeaves = 1024;
+
     private readonly EventualReplica _replica;
     private readonly ReplicaDescriptor _partner;
     private readonly IEventualTransport _transport;
@@ -27,6 +30,9 @@ internal sealed class Exchange
     /// One that left the partition gives what it has, at its own epoch: what the others have deleted and forgotten since is refused, and stays deleted.
     /// </summary>
     private readonly bool _isMember;
+
+    /// <summary>Whether to ask for many leaves at once. Between regions, three round trips for each differing leaf would take minutes.</summary>
+    private readonly bool _joinsLeaves;
 
     private readonly CancellationToken _cancellationToken;
     private ExchangeReport _report = ExchangeReport.None;
@@ -47,6 +53,7 @@ internal sealed class Exchange
         _throttle = new(options.BytesPerSecond, time);
         _configuration = configuration.Version;
         _isMember = configuration.Contains(replica.Id);
+        _joinsLeaves = configuration.Regions is not null;
         _cancellationToken = cancellationToken;
     }
 
@@ -61,8 +68,9 @@ internal sealed class Exchange
             var ours = Answered(await _replica.OpenExchangeAsync(new(_replica.Id, _configuration, _isMember || EventualFaults.LeaveInNewEpoch ? theirs.Epoch : 0)), answer => answer.Outcome);
             if (theirs.Root != ours.Root)
             {
-                foreach (var leaf in await FindLeavesAsync())
-                    await CompareLeafAsync(leaf);
+                var leaves = await FindLeavesAsync();
+                for (var done = 0; done < leaves.Count; done++)
+                    done += await CompareLeavesAsync(leaves[done], _joinsLeaves ? [.. leaves.Skip(done + 1).Take(MaxFurtherLeaves)] : null);
             }
 
             return _report;
@@ -97,26 +105,31 @@ internal sealed class Exchange
         return differing;
     }
 
-    private async Task CompareLeafAsync(int leaf)
+    /// <summary>Compares a leaf, and those further ones that fit into its last page.</summary>
+    /// <returns>How many of the further leaves were compared.</returns>
+    private async Task<int> CompareLeavesAsync(int leaf, int[]? further)
     {
         ReadOnlyMemory<byte>? after = null;
-        for (var last = false; !last;)
+        while (true)
         {
-            var request = new LeafRequest(_partner.Id, _configuration, leaf, after, _options.MaxLeafBytes);
+            var request = new LeafRequest(_partner.Id, _configuration, leaf, after, _options.MaxLeafBytes) { Further = further };
             var theirs = Answered(await _transport.GetLeafAsync(_replica.Partition, _partner, request), answer => answer.Outcome);
-            last = theirs.IsLast || theirs.Keys.Length == 0;
+            var last = theirs.IsLast || theirs.Keys.Length == 0;
             await CountTreeAsync(theirs.Keys.Sum(entry => (long)entry.Key.Length + HashBytes));
             ReadOnlyMemory<byte>? end = last ? default(ReadOnlyMemory<byte>?) : theirs.Keys[^1].Key; // a bare null would become the empty key
-            await ReconcileAsync(theirs.Keys, OwnKeys(leaf, after, end));
+            var ours = OwnKeys(leaf, after, end).Concat((further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null)));
+            await ReconcileAsync(theirs.Keys, ours.ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance));
+            if (last)
+                return theirs.Further;
             after = end;
         }
     }
 
     /// <summary>The own keys of a leaf in the interval of the partner's page.</summary>
-    private Dictionary<ReadOnlyMemory<byte>, ulong> OwnKeys(int leaf, ReadOnlyMemory<byte>? after, ReadOnlyMemory<byte>? end)
+    private IEnumerable<LeafEntry> OwnKeys(int leaf, ReadOnlyMemory<byte>? after, ReadOnlyMemory<byte>? end)
     {
         var own = _replica.GetLeaf(new(_replica.Id, _configuration, leaf, after, int.MaxValue)).Keys;
-        return own.Where(entry => end is not { } bound || entry.Key.Span.SequenceCompareTo(bound.Span) <= 0).ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance);
+        return own.Where(entry => end is not { } bound || entry.Key.Span.SequenceCompareTo(bound.Span) <= 0);
     }
 
     private async Task ReconcileAsync(LeafEntry[] theirs, Dictionary<ReadOnlyMemory<byte>, ulong> ours)

@@ -29,7 +29,10 @@ public sealed class PartitionRepair
     /// <summary>When the replica last agreed with all others, by the clock of <see cref="TimeProvider"/>; null before the first time since it was opened.</summary>
     public DateTimeOffset? LastAgreement { get; private set; }
 
-    /// <summary>Compares the replica with all others, one after the other.</summary>
+    /// <summary>
+    /// Compares the replica with all others: one after the other with those of its region, and with one of each other region. That moves nearly all states.
+    /// The remaining comparisons mostly wait for the network, and run at once.
+    /// </summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
     public async Task<ExchangeReport> RunAsync(PartitionConfiguration configuration, CancellationToken cancellationToken)
     {
@@ -39,8 +42,11 @@ public sealed class PartitionRepair
         var began = _time.GetUtcNow();
         var marks = _replica.RepairMarks;
         var report = ExchangeReport.None;
-        foreach (var partner in Others(configuration))
+        var first = FirstPartners(configuration);
+        foreach (var partner in first)
             report = report.Plus(await ExchangeAsync(partner, configuration, cancellationToken));
+        foreach (var other in await Task.WhenAll(Others(configuration).Except(first).Select(partner => ExchangeAsync(partner, configuration, cancellationToken)).ToList()))
+            report = report.Plus(other);
         if (!report.IsComplete)
             return report;
         if (_replica.Standing.NeedsRepair)
@@ -55,6 +61,16 @@ public sealed class PartitionRepair
         new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken).RunAsync();
 
     private IEnumerable<ReplicaDescriptor> Others(PartitionConfiguration configuration) => configuration.All.Where(replica => replica.Id != _replica.Id);
+
+    /// <summary>The others of this region, then the replica that has the same place as this one in each other region. So the replicas of a region share the work.</summary>
+    private List<ReplicaDescriptor> FirstPartners(PartitionConfiguration configuration)
+    {
+        List<List<ReplicaDescriptor>> regions = [.. configuration.All.GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal).Select(region => region.ToList())];
+        if (regions.Find(region => region.Exists(replica => replica.Id == _replica.Id)) is not { } own)
+            return configuration.Regions is null ? [.. configuration.All] : [.. regions.Select(region => region[0])]; // this replica has left
+        var place = own.FindIndex(replica => replica.Id == _replica.Id);
+        return [.. own.Where(replica => replica.Id != _replica.Id), .. regions.Where(region => region != own).Select(region => region[place % region.Count])];
+    }
 
     /// <summary>
     /// Asks a replica that has joined for its epoch. Every replica enters an epoch before any of them forgets anything under it, so no floor is above it. If all others are as new

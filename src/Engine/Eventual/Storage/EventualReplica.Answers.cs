@@ -141,7 +141,7 @@ public sealed partial class EventualReplica
         }
     }
 
-    /// <summary>A page of the keys of a leaf.</summary>
+    /// <summary>A page of the keys of a leaf, and of further leaves that fit.</summary>
     public LeafAnswer GetLeaf(LeafRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -162,7 +162,18 @@ public sealed partial class EventualReplica
                 bytes += key.Length + sizeof(ulong);
             }
 
-            return new(outcome, [.. keys], IsLast: true);
+            var further = 0;
+            foreach (var leaf in (request.Further ?? []).TakeWhile(leaf => (uint)leaf < MerkleTree.Leaves))
+            {
+                List<LeafEntry> whole = [.. _store.Leaf(leaf, after: null).Select(pair => new LeafEntry(pair.Key, pair.Value.Hash))];
+                bytes += whole.Sum(entry => entry.Key.Length + sizeof(ulong));
+                if (bytes > request.MaxBytes)
+                    break;
+                keys.AddRange(whole);
+                further++;
+            }
+
+            return new(outcome, [.. keys], IsLast: true) { Further = further };
         }
     }
 

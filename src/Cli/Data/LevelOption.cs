@@ -1,0 +1,25 @@
+using System.CommandLine;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Data;
+
+/// <summary>The option <c>--level</c>: for how many replicas of an eventual keyspace a verb waits.</summary>
+internal static class LevelOption
+{
+    public static Option<string> Create()
+    {
+        var option = OptionTypes.Text("--level", "LEVEL", "In an eventual keyspace: one, quorum, all, local or each.");
+        option.AcceptOnlyFromAmong("one", "quorum", "all", "local", "each");
+        return option;
+    }
+
+    /// <summary>Returns the level that was given; null for none.</summary>
+    /// <exception cref="VerbException">A level was given, and the keyspace is strong.</exception>
+    public static async Task<EventualLevel?> ReadLevelAsync(this VerbContext context, Option<string> option, string keyspace, CancellationToken cancellationToken) =>
+        context.Get(option) is not { } name ? null
+        : await context.Connection.IsEventualAsync(keyspace, cancellationToken) ? Enum.Parse<EventualLevel>(name, ignoreCase: true)
+        : throw new VerbException($"--level is for eventual keyspaces, and {keyspace} is strong.");
+
+    public static EventualKeyspace<Blob> AtOrDefault(this EventualKeyspace<Blob> keyspace, EventualLevel? level) => level is { } chosen ? keyspace.At(chosen) : keyspace;
+}
