@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
@@ -43,6 +44,7 @@ internal sealed class ClockWatch(
     private readonly ClockAgreement _agreement = new(node.Name, clocks, time, HybridLogicalClock.DefaultMaxOffset);
     private readonly Lock _gate = new();
     private readonly HashSet<string> _answered = [];
+    private readonly ConcurrentDictionary<string, TimeSpan> _roundTrips = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _compared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _firstRight = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TimeSpan _difference;
@@ -69,6 +71,9 @@ internal sealed class ClockWatch(
 
     /// <summary>Returns this node's clocks for another node.</summary>
     public ClockReading Read() => ClockAgreement.Read(clocks, time);
+
+    /// <summary>The shortest time in which a node has answered so far; null if it never has.</summary>
+    public TimeSpan? LeastRoundTripTo(string other) => _roundTrips.TryGetValue(other, out var least) ? least : null;
 
     protected override async Task StartedAsync(CancellationToken cancellationToken) =>
         await _compared.Task.WaitAsync(StartPatience, clocks, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -108,6 +113,8 @@ internal sealed class ClockWatch(
         {
             var asked = clocks.GetTimestamp();
             var answer = await grains.GetGrain<INodeGrain>(other).GetMetaKnowledgeAsync();
+            var took = clocks.GetElapsedTime(asked);
+            _roundTrips.AddOrUpdate(other, took, (_, least) => took < least ? took : least);
             lock (_gate)
             {
                 _agreement.Note(other, answer.Clock, asked);

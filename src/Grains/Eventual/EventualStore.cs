@@ -1,5 +1,6 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -25,6 +26,7 @@ internal sealed class EventualStore(
     ConflictSearch conflicts,
     MetaCache meta,
     LiveNodes live,
+    ClockWatch distances,
     HybridLogicalClock clock,
     TimeProvider time) : IEventualStore
 {
@@ -236,7 +238,9 @@ internal sealed class EventualStore(
 
     private string ServingRegion(EventualPartition partition) => partition.Configuration.Regions is null
         ? node.Region
-        : RegionRouting.Choose(partition.Configuration, node.Region, partition.Keyspace.Regions?.Copies ?? [], live.UnreachableRegionOf);
+        : RegionRouting.Choose(partition.Configuration, node.Region, RegionRouting.ByDistance(partition.Keyspace.Regions?.Copies ?? [], RoundTripTo), live.UnreachableRegionOf);
+
+    private TimeSpan? RoundTripTo(string region) => meta.Current!.Members.Where(member => member.Region == region).Min(member => distances.LeastRoundTripTo(member.Name));
 
     private Failure? RegionFailure(PartitionConfiguration configuration, string region, EventualLevel level) =>
         live.UnreachableRegions.Count == 0 ? null : RegionRouting.Refusal(configuration, region, level, live.UnreachableRegionOf);

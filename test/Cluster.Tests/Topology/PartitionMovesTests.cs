@@ -21,9 +21,11 @@ public sealed class PartitionMovesTests
     private static MoveRow To(params string[] target) => new(Partition, "op", target) { Source = ["node1", "node2", "node3"] };
 
     /// <summary>The rows of range and move after the next step; null where it leaves one as it is.</summary>
-    private static (RangeDescriptor? Range, MoveRow? Move) Next(MoveRow move, string[]? lost = null, params ReplicaDescriptor[] complete)
+    private static (RangeDescriptor? Range, MoveRow? Move) Next(MoveRow move, string[]? lost = null, string[]? copies = null, params ReplicaDescriptor[] complete)
     {
         var keyspace = new KeyspaceDescriptor { Name = "wide", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, ReplicationFactor = 3 };
+        keyspace = copies is null ? keyspace : keyspace with { Regions = new KeyspaceRegions { Copies = copies } };
+        string RegionOf(int node) => copies is not null && node == 3 ? "far" : "local";
         (string Key, byte[] Row)[] rows =
         [
             (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, 2, 1))),
@@ -31,7 +33,7 @@ public sealed class PartitionMovesTests
             (MetaRows.RangeKey(Partition), MetaRows.Encode(new RangeDescriptor(Partition, "wide", [], null, 7, Before))),
             (MetaRows.MoveKey(Partition), MetaRows.Encode(move)),
             (MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = lost })),
-            .. Enumerable.Range(1, 5).Select(i => (MetaRows.NodeKey($"node{i}"), MetaRows.Encode(new NodeRow($"node{i}", Guid.NewGuid(), "local", 1, NodeState.Active, null)))),
+            .. Enumerable.Range(1, 5).Select(i => (MetaRows.NodeKey($"node{i}"), MetaRows.Encode(new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null)))),
         ];
         var snapshot = MetaSnapshot.FromRows(rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row)));
         var reports = complete.ToDictionary(replica => replica.Id, replica => new ReplicaReport
@@ -75,6 +77,14 @@ public sealed class PartitionMovesTests
     [Fact]
     public void A_node_gets_no_new_replica_before_its_old_one_is_deleted() =>
         Assert.Equal((null, null), Next(To("node1", "node2", "node4") with { Leaving = [On(4)] }));
+
+    [Fact]
+    public void A_move_waits_for_a_lost_region_until_the_keyspace_no_longer_names_it()
+    {
+        Assert.Equal((null, null), Next(To("node1", "node4", "node3"), lost: ["node3"], copies: ["local", "far"]));
+        Assert.NotNull(Next(To("node1", "node2"), lost: ["node3"], copies: ["local"]).Move);
+        Assert.Equal((null, null), Next(To("node4", "node5"), lost: ["node1", "node2", "node3"], copies: ["elsewhere"]));
+    }
 
     [Fact]
     public void Where_too_few_old_replicas_are_left_nothing_begins()

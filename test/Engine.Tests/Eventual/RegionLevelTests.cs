@@ -168,6 +168,15 @@ public sealed class RegionLevelTests
     }
 
     [Fact]
+    public void Regions_that_are_about_as_near_as_the_nearest_keep_their_order()
+    {
+        Dictionary<string, int> roundTrips = new() { ["far"] = 200, ["near"] = 85, ["nearest"] = 80, ["middle"] = 120 };
+        Assert.Equal(
+            ["near", "nearest", "middle", "far", "silent"],
+            RegionRouting.ByDistance(["silent", "far", "near", "middle", "nearest"], region => roundTrips.TryGetValue(region, out var took) ? TimeSpan.FromMilliseconds(took) : null));
+    }
+
+    [Fact]
     public void A_level_that_needs_a_region_which_does_not_answer_is_refused()
     {
         EventualLevel[] served = [EventualLevel.One, EventualLevel.Local, EventualLevel.Of(3)], refused = [EventualLevel.Quorum, EventualLevel.Each, EventualLevel.All];

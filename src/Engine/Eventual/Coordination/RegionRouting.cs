@@ -6,6 +6,23 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>Chooses the region and the replicas that coordinate a request. Pure.</summary>
 public static class RegionRouting
 {
+    /// <summary>Round trips that differ by less count as equal.</summary>
+    private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>
+    /// Orders regions by distance. Those that are about as near as the nearest keep their order. So the nodes of a region all choose the same one, and their
+    /// clients read what they wrote.
+    /// </summary>
+    /// <param name="regions">The regions of a keyspace.</param>
+    /// <param name="roundTripTo">The round trip to a region; null if it is not known.</param>
+    public static IEnumerable<string> ByDistance(IEnumerable<string> regions, Func<string, TimeSpan?> roundTripTo)
+    {
+        var distances = regions.Select(region => (Region: region, RoundTrip: roundTripTo(region))).ToList();
+        var near = distances.Min(distance => distance.RoundTrip) + Tolerance;
+        foreach (var (region, _) in distances.OrderBy(distance => distance.RoundTrip <= near ? TimeSpan.Zero : distance.RoundTrip ?? TimeSpan.MaxValue))
+            yield return region;
+    }
+
     /// <summary>
     /// Returns the region that serves the requests of a node: its own if that has members, otherwise the first preferred one that has some and can be reached.
     /// A region whose replicas are still joining serves nobody.
