@@ -46,7 +46,7 @@ internal sealed record EmbeddedRegions(IReadOnlyList<string> Regions, int Nodes,
         var (http, count) = (options.Http, options.Regions.Count);
         if (!http.IsAnyPort && http.Port + count - 1 > IPEndPoint.MaxPort)
             throw new StartRefusedException($"{Settings.Http.Option} {http.Url}: {count} regions need {count} ports from this one on, and the last port is {IPEndPoint.MaxPort}");
-        var ports = http.IsAnyPort ? FreePorts.Take(http.Address ?? IPAddress.Loopback, count) : Enumerable.Range(http.Port, count);
+        var ports = http.IsAnyPort ? FreePorts.Take(http.Address ?? IPAddress.Loopback, count).Prepend(http.Port).Distinct().Take(count) : Enumerable.Range(http.Port, count);
         return [.. ports.Select(port => http with { Port = port })];
     }
 

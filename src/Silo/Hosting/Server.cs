@@ -286,7 +286,7 @@ public sealed class Server : IAsyncDisposable
                 if (_regions is null)
                     _size = EmbeddedSize.Prepare(embedded);
                 else
-                    _options = embedded with { Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized).With(Settings.Http, _addresses[0], isGiven: true) };
+                    _options = embedded with { Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized) };
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
                 if (Directory.Exists(membership))
                     Directory.Delete(membership, recursive: true); // no node uses it, because this process has the lock

@@ -19,17 +19,25 @@ public sealed class EmbeddedComebackTests
     [LongFact]
     public Task After_a_fatal_error_of_any_node_all_come_back_and_their_old_hosts_are_freed() => ComeBackAsync(nodes: 3, times: 2);
 
+    [LongFact]
+    public Task All_regions_come_back_and_link_again() => ComeBackAsync(nodes: 2, times: 1, "eu", "us");
+
     [Fact(Explicit = true)]
     public Task A_hundred_comebacks_leave_nothing_behind() => ComeBackAsync(nodes: 1, times: 100);
 
-    private static async Task ComeBackAsync(int nodes, int times)
+    private static async Task ComeBackAsync(int nodes, int times, params string[] regions)
     {
         using var directory = new TemporaryDirectory();
-        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{TestPorts.Take()}"), Timeout = Hanging.Limit };
-        http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         var configuration = new ConfigurationBuilder().AddInMemoryCollection([new("GrainDb:LogLevel", "Error")]).Build();
-        var options = ServerOptionsReader.Read(
-            configuration, new Dictionary<string, string> { ["Data"] = directory["data"], ["Http"] = http.BaseAddress.AbsoluteUri.TrimEnd('/'), ["Nodes"] = $"{nodes}" });
+        var options = ServerOptionsReader.Read(configuration, new Dictionary<string, string>
+        {
+            ["Data"] = directory["data"],
+            ["Http"] = $"http://127.0.0.1:{(regions.Length == 0 ? TestPorts.Take() : 0)}",
+            ["Nodes"] = $"{nodes / Math.Max(1, regions.Length)}",
+            ["Regions"] = string.Join(',', regions),
+        });
+        using var http = new HttpClient { BaseAddress = new Uri(options.Http.Url), Timeout = Hanging.Limit };
+        http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         await using var output = new StringWriter();
         await using var errors = new StringWriter();
         using var shutdown = new ShutdownSignal();
@@ -64,7 +72,7 @@ public sealed class EmbeddedComebackTests
             await running;
         }
 
-        Assert.Equal(nodes, output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+        Assert.Equal(nodes + regions.Length, output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
 
         async Task<string?> GetAsync(string path)
         {
