@@ -63,6 +63,8 @@ internal sealed class Director
     public void Place(string? preferred = null)
     {
         var able = _cluster.Nodes.Where(node => node.IsUp && node.NewestOf(_range) is not null).ToList();
+        if (_cluster.Readers is not null && _random.Next(20) != 0)
+            able.RemoveAll(HasOnlyReader); // now and then a reader is asked too, and must refuse
         if (able.Count == 0)
             return;
         var node = able.Find(node => node.Name == preferred) ?? able[_random.Next(able.Count)];
@@ -183,11 +185,14 @@ internal sealed class Director
         return coming;
     }
 
+    private bool HasOnlyReader(SimulatedNode node) =>
+        _cluster.Readers is not null && node.NewestOf(_range) is { } replica && !replica.Configuration.Contains(replica.Id);
+
     /// <summary>Most of the other replicas have not heard of a leader for long.</summary>
     private bool AreFollowersSilent()
     {
         var bound = _cluster.Profile.Replication.LeaseDuration * 2;
-        var others = _cluster.Nodes.Where(node => node != Placed && node.IsUp).Select(node => node.NewestOf(_range)).OfType<Engine.Replication.ReplicaAcceptor>().ToList();
+        var others = _cluster.Nodes.Where(node => node != Placed && node.IsUp && !HasOnlyReader(node)).Select(node => node.NewestOf(_range)).OfType<Engine.Replication.ReplicaAcceptor>().ToList();
         return others.Count > 0 && 2 * others.Count(replica => replica.SilentFor > bound) > others.Count && _random.Next(10) == 0;
     }
 }
