@@ -81,7 +81,7 @@ internal sealed class NodeInstruments(NodeOptions node, ReplicaHost host, NodeRe
     private static long LagOf(RangeLeader leader)
     {
         var last = (long)leader.Replica.GetFigures().LastLsn.Value;
-        return leader.Peers.Select(peer => Math.Max(0, last - (long)peer.Match.Value)).DefaultIfEmpty().Max();
+        return leader.Peers.Where(peer => !leader.Readers.Contains(peer.Replica)).Select(peer => Math.Max(0, last - (long)peer.Match.Value)).DefaultIfEmpty().Max();
     }
 
     private TimeSpan OldestThresholdAge()

@@ -49,6 +49,7 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
     [InlineData(null, WriteLevel.Quorum)]
     [InlineData("quorum", WriteLevel.Quorum)]
     [InlineData("all", WriteLevel.All)]
+    [InlineData("regions=2", WriteLevel.Regions)]
     public async Task A_write_s_level_reaches_the_store(string? choice, WriteLevel level)
     {
         await ExpectAsync(HttpStatusCode.Created, SendAsync(HttpMethod.Put, "/v1/kv/default/a", choice));

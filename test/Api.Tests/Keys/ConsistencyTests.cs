@@ -71,6 +71,9 @@ public sealed class ConsistencyTests
     [InlineData("All")]
     [InlineData("all;")]
     [InlineData("quorum;w=2")]
+    [InlineData("regions=0")]
+    [InlineData("regions=256")]
+    [InlineData("regions=2;w=2")]
     [InlineData("two")]
     public void What_no_write_offers(string choice) => Assert.Equal(ErrorCode.InvalidRequest, Refusal(choice, write: true));
 

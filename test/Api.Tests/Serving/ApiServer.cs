@@ -95,6 +95,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IKeyspaceCatalog>(catalog);
         builder.Services.AddSingleton<IClusterView>(cluster);
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
+        builder.Services.AddSingleton<IRegions, FakeRegions>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());
         builder.Services.AddSingleton<IFailover>(new FakeFailover());
