@@ -31,11 +31,12 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Script.SourceMovesOn))]
     [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers))]
     [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None))]
+    [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None))]
     public void An_error_is_noticed(string error, string script)
     {
         Assert.SkipWhen(!Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise), "needs many seeds, so only in the longer form");
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
-        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = error == nameof(ReplicationFaults.ReaderCounts) };
+        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness) };
         var summary = Seeds.Run(1, MaxSeeds, options, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");

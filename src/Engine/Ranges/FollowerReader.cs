@@ -87,7 +87,7 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
             return Unavailable("it is still starting");
         var newest = acceptor.Applier.NewestSnapshot;
         at = asOf.IsZero ? newest : asOf;
-        staleness = newest.IsZero ? null : Age(newest);
+        staleness = newest.IsZero ? null : ReplicationFaults.HalfStaleness ? Age(newest) / 2 : Age(newest);
         if (generation != descriptor.Generation || replica.Bound?.Generation > generation)
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} has changed its descriptor");
         if (acceptor.IsUnfilled)

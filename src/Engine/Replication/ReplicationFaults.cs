@@ -63,5 +63,8 @@ internal static class ReplicationFaults
         NoLowWater = new(),
 
         // The copy of a reader counts for the quorum.
-        ReaderCounts = new();
+        ReaderCounts = new(),
+
+        // A replica tells half of the age that its state may have.
+        HalfStaleness = new();
 }

@@ -57,7 +57,7 @@ public sealed class ReadersTests
         Assert.Equal("eu", regions[1].GetProperty("readers")[0].GetProperty("from").GetString());
 
         await cluster.HealAsync();
-        await ChangeAsync(eu, HttpMethod.Post, $"/v1/ranges/{RangesOf(eu)[1].Id}/split", """{"key":"t"}""");
+        await ChangeAsync(eu, HttpMethod.Post, $"/v1/ranges/{RangesOf(eu)[1].Id}/split", """{"at":"t"}""");
         await cluster.UntilAsync(async () => RangesOf(us).Count == 3 && await IsServedByReaderAsync(us, "/v1/kv/shop/z"));
         await AssertServedByReaderAsync(us, "/v1/kv/shop/z", ForADay, "2");
 
