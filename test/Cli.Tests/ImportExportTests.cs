@@ -97,6 +97,16 @@ public sealed class ImportExportTests(ClusterFixture fixture) : IDisposable
     }
 
     [Fact]
+    public async Task A_level_is_for_eventual_keyspaces_only()
+    {
+        await _user.SucceedsAsync("put", "level", "1", "-k", "carts", "--level", "each");
+        Assert.Equal(["1"], (await _user.RunAsync("get", "level", "-k", "carts", "--level", "local", "--json")).Members("value"));
+        await _user.SucceedsAsync("delete", "level", "-k", "carts", "--level", "all");
+
+        await _user.FailsAsync(2, "--level is for eventual keyspaces", "put", "level", "1", "--level", "each");
+    }
+
+    [Fact]
     public async Task A_failed_export_leaves_the_previous_file()
     {
         var path = Path.Combine(_directory.Path, "kept.csv");
