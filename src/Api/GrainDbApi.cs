@@ -159,7 +159,11 @@ public static class GrainDbApi
         routes.Needing(Permission.Reader, Permission.Operator).MapRanges(services.GetRequiredService<RangesApi>());
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
         if (services.GetService<IClusterTopology>() is { } topology) // hosts that were written for earlier versions register none
+        {
             routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+            routes.Needing(Permission.Reader, Permission.Operator).MapKeyspacePlans(new KeyspacePlanApi(topology, services.GetRequiredService<ApiOptions>()));
+        }
+
         if (services.GetService<IRegions>() is { } regions)
             new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)

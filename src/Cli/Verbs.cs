@@ -67,6 +67,7 @@ public static class Verbs
         new RegionsVerb(),
         new PlanVerb(),
         new DrainVerb(),
+        new Command("keyspace", "Create keyspaces, and choose their regions.\nExample: graindb keyspace create orders") { new CreateKeyspaceVerb(), new MoveKeyspaceVerb() },
         new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list") { new CreateKeyVerb(), new ListKeysVerb(), new RevokeKeyVerb(), new AuditVerb() },
         new Command("tokens", "Manage the tokens with which nodes join.\nExample: graindb tokens list") { new CreateTokenVerb(), new ListTokensVerb(), new RevokeTokenVerb() },
         new BackupVerb(),

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -150,8 +149,18 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="kind">What it stores. This cannot change later.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.</exception>
-    public async Task CreateKeyspaceAsync(string name, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default)
+    public Task CreateKeyspaceAsync(string name, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default) =>
+        CreateKeyspaceInAsync(name, [], kind, cancellationToken);
+
+    /// <summary>Creates a keyspace in some regions of the database. One that exists with this kind keeps its settings and its regions.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="regions">Of a strong keyspace: its home, and then the regions with readers. Of an eventual one: the regions that hold its keys. Empty to name none.</param>
+    /// <param name="kind">What it stores. This cannot change later.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.</exception>
+    public async Task CreateKeyspaceInAsync(string name, IReadOnlyList<string> regions, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
         var policy = kind switch
         {
@@ -164,7 +173,7 @@ public sealed class GrainDbClient : IDisposable
             KeyspaceKind.Registers => "crdt:register",
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         };
-        var body = Encoding.UTF8.GetBytes(policy is null ? "{}" : $$"""{"family":"eventual","conflict":"{{policy}}"}""");
+        var body = KeyspaceRequest.Write(policy, regions);
         var call = Call.Write(HttpMethod.Put, $"/v1/keyspaces/{Uri.EscapeDataString(name)}", body: body, mediaType: "application/json");
         var answer = await _transport.SendAsync(call.Named("create", name), cancellationToken);
         if (answer.Failure?.Code == Failure.KeyspaceExists)

@@ -86,6 +86,19 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         Assert.Equal((exitCode, state, ""), (run.ExitCode, run.Members("state").Single(), run.Errors));
     }
 
+    [Fact]
+    public async Task A_keyspace_moves_only_with_commit_and_its_operation_is_followed()
+    {
+        Answer("/v1/keyspaces/k/plan", """{"splits":2,"moves":[{}],"writesAfter":[{"prefix":"us/","roundTrips":{"eu":1,"us":0}}]}""");
+        Answer("/v1/keyspaces/k", """{"operation":"7"}""");
+        Answer("/v1/operations/7", """{"id":"7","state":"running"}""", """{"id":"7","state":"done"}""");
+        string[] line = ["keyspace", "move", "k", "--home", "eu", "--rule", "us/=us,eu"];
+
+        Assert.Matches(@"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range", (await User.SucceedsAsync(line)).Text);
+        Assert.Equal("done", (await User.SucceedsAsync([.. line, "--commit", "--json"])).Members("state").Single());
+        await User.FailsAsync(2, "need --home", "keyspace", "create", "k", "--reader", "us");
+    }
+
     [Theory]
     [InlineData("idle member member", "true", "null", "healthy")]
     [InlineData("idle member member", "false", "null", "degraded")]

@@ -2,6 +2,7 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
+using GrainDb.Interfaces.Keyspaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -10,7 +11,7 @@ namespace GrainDb.Api.Keyspaces;
 
 internal static class KeyspaceRoutes
 {
-    private static readonly ErrorCode[] Calls = [ErrorCode.Unavailable, ErrorCode.OutcomeUnknown];
+    private static readonly ErrorCode[] Calls = [ErrorCode.Unavailable, ErrorCode.RegionUnreachable, ErrorCode.OutcomeUnknown];
     private static readonly ErrorCode[] Bodies = [ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType];
 
     public static void MapKeyspaces(this IEndpointRouteBuilder routes, KeyspacesApi api)
@@ -46,4 +47,13 @@ internal static class KeyspaceRoutes
             .WithAnswer(StatusCodes.Status204NoContent, "The keyspace is deleted. The nodes delete its files in the background.")
             .WithErrors([.. Calls, ErrorCode.KeyspaceNotFound, ErrorCode.Forbidden]);
     }
+
+    public static void MapKeyspacePlans(this IEndpointRouteBuilder routes, KeyspacePlanApi api) =>
+        routes.MapPost("/v1/keyspaces/{name}/plan", api.PlanAsync).WithTags("Keyspaces").WithName("planKeyspace").WithSummary("Plan a change of regions")
+            .WithDescription("Tells what a PATCH with this body would move, and what a write would cost afterwards. Changes nothing.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
+            .WithPath("name", "Its name.")
+            .WithJsonBody(typeof(KeyspaceBody), required: true)
+            .WithAnswer(StatusCodes.Status200OK, "The plan.", typeof(KeyspacePlan))
+            .WithErrors([.. Calls, .. Bodies, ErrorCode.KeyspaceNotFound, ErrorCode.Forbidden]);
 }

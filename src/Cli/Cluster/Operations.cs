@@ -22,15 +22,23 @@ internal static class Operations
     public static async Task<int> RunAsync(VerbContext context, string path, bool waits, CancellationToken cancellationToken)
     {
         var operation = await context.Connection.ChangeAsync(HttpMethod.Post, path, body: null, cancellationToken);
-        var id = operation.Text("id");
+        return await FollowAsync(context, operation.Text("id"), operation, waits, cancellationToken);
+    }
+
+    /// <summary>Prints how an operation ends. It is fetched first, unless the request that began it has answered with it.</summary>
+    public static async Task<int> FollowAsync(VerbContext context, string id, JsonElement? begun, bool waits, CancellationToken cancellationToken)
+    {
+        var path = $"/v1/operations/{Uri.EscapeDataString(id)}";
+        JsonElement operation;
         try
         {
+            operation = begun ?? await context.Connection.GetAsync(path, cancellationToken);
             using var progress = context.Output.Progress();
             while (waits && IsRunning(operation))
             {
                 progress.Show(HowFar(operation), Moved(operation) / operation.Number("ranges"));
                 await Task.Delay(PollInterval, cancellationToken);
-                operation = await context.Connection.GetAsync($"/v1/operations/{Uri.EscapeDataString(id)}", cancellationToken);
+                operation = await context.Connection.GetAsync(path, cancellationToken);
             }
         }
         catch (OperationCanceledException)

@@ -34,7 +34,13 @@ internal static partial class ManifestCodec
 
     private static Keyspace Encode(KeyspaceDescriptor keyspace) => new(
         keyspace.Name, keyspace.Family, keyspace.Partitioning, keyspace.Partitions, keyspace.SplitKeys, keyspace.ReplicationFactor, keyspace.HasDefaultReplicationFactor,
-        keyspace.Retention, keyspace.Conflict, keyspace.Sloppy, keyspace.DefaultIsolation, keyspace.CreatedAt.ToString(), keyspace.RestoredTo.ToString());
+        keyspace.Retention, keyspace.Conflict, keyspace.Sloppy, keyspace.DefaultIsolation, keyspace.CreatedAt.ToString(), keyspace.RestoredTo.ToString())
+    {
+        Regions = keyspace.Regions is { } regions ? Encode(regions) : null,
+    };
+
+    private static Regions Encode(KeyspaceRegions regions) => new(
+        regions.Home, regions.Survive, regions.Readers, [.. regions.Rules.Select(rule => new Rule(rule.Prefix, rule.Home, rule.Survive, rule.Readers))], regions.Copies, regions.IsPinned);
 
     private static KeyspaceDescriptor Decode(Keyspace keyspace) => new()
     {
@@ -51,7 +57,20 @@ internal static partial class ManifestCodec
         DefaultIsolation = keyspace.DefaultIsolation,
         CreatedAt = Parse(keyspace.CreatedAt),
         RestoredTo = Parse(keyspace.RestoredTo),
+        Regions = keyspace.Regions is { } regions ? Decode(regions) : null,
     };
+
+    private static KeyspaceRegions Decode(Regions regions) => new()
+    {
+        Home = regions.Home,
+        Survive = regions.Survive,
+        Readers = WithoutNull(regions.Readers),
+        Rules = [.. WithoutNull(regions.Rules).Select(rule => new HomeRule(rule.Prefix, rule.Home) { Survive = rule.Survive, Readers = WithoutNull(rule.Readers) })],
+        Copies = WithoutNull(regions.Copies),
+        IsPinned = regions.IsPinned,
+    };
+
+    private static IReadOnlyList<T> WithoutNull<T>(IReadOnlyList<T> items) => items.All(item => item is not null) ? items : throw new JsonException("null in a list");
 
     private static Timestamp Parse(string text) => Timestamp.TryParse(text, out var timestamp) && timestamp.Milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
         ? timestamp
@@ -63,7 +82,15 @@ internal static partial class ManifestCodec
 
     private sealed record Keyspace(
         string Name, KeyspaceFamily Family, KeyspacePartitioning Partitioning, int Partitions, IReadOnlyList<byte[]> SplitKeys, int ReplicationFactor, bool HasDefaultReplicationFactor,
-        TimeSpan Retention, ConflictPolicy Conflict, bool Sloppy, IsolationLevel DefaultIsolation, string CreatedAt, string RestoredTo);
+        TimeSpan Retention, ConflictPolicy Conflict, bool Sloppy, IsolationLevel DefaultIsolation, string CreatedAt, string RestoredTo)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public Regions? Regions { get; init; }
+    }
+
+    private sealed record Regions(string? Home, Survival Survive, IReadOnlyList<string> Readers, IReadOnlyList<Rule> Rules, IReadOnlyList<string> Copies, bool IsPinned);
+
+    private sealed record Rule(string Prefix, string Home, Survival Survive, IReadOnlyList<string> Readers);
 
     [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
         RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]

@@ -48,7 +48,7 @@ internal sealed class NodeBackups(
         BackupJobs.RequireRoom(snapshot, BackupJobKind.Restore);
         if (!snapshot.Catalog.HadCache || BackupJobs.MissingDefaults(snapshot).Any() || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null))
             throw BackupFailures.Of(ErrorCode.Unavailable, "the database is creating its own keyspaces; try again in a moment");
-        var plan = ReadFiles(() => RestorePlan.Of(request, chain, snapshot, snapshot.Rings.GetValueOrDefault(node.Region)?.Nodes.Count ?? 0));
+        var plan = ReadFiles(() => RestorePlan.Of(request, chain, snapshot, node.Region));
         var manifest = chain[0].Manifest;
         if (!context.Clock.TryReceive(manifest.Timestamp))
             throw BackupFailures.Invalid($"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, so versions would go back; correct the clocks, or wait");

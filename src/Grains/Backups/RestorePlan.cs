@@ -20,7 +20,7 @@ internal sealed record RestorePlan(
     public static bool NeedsHistory(KeyspaceDescriptor keyspace) => keyspace.Family == KeyspaceFamily.Strong && keyspace.Name != SystemKeyspaces.Sagas;
 
     /// <exception cref="GrainDbException">The request does not fit the backup or the cluster.</exception>
-    public static RestorePlan Of(RestoreRequest request, IReadOnlyList<BackupFile> chain, MetaSnapshot snapshot, int nodes)
+    public static RestorePlan Of(RestoreRequest request, IReadOnlyList<BackupFile> chain, MetaSnapshot snapshot, string ownRegion)
     {
         // A time means the end of its millisecond, so the time of the backup itself lies just above its timestamp.
         var newest = chain[0].Manifest.Timestamp;
@@ -35,7 +35,7 @@ internal sealed record RestorePlan(
             throw new GrainDbException(Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with { GcThreshold = shortest.HistoryFrom });
         }
 
-        var targets = keyspaces.ConvertAll(saved => (Saved: saved, Target: TargetOf(saved.Part.Keyspace, request.As, at, nodes)));
+        var targets = keyspaces.ConvertAll(saved => (Saved: saved, Target: TargetOf(saved.Part.Keyspace, request.As, at, snapshot, ownRegion)));
         var taken = targets.Select(pair => snapshot.FindKeyspace(pair.Target.Name)).OfType<KeyspaceMap>().ToList();
         foreach (var map in taken)
         {
@@ -90,16 +90,19 @@ internal sealed record RestorePlan(
             : [one];
     }
 
-    private static KeyspaceDescriptor TargetOf(KeyspaceDescriptor saved, string? name, Timestamp at, int nodes)
+    /// <summary>A keyspace keeps its regions if the database has all of them, and its replication factor if they have enough nodes.</summary>
+    public static KeyspaceDescriptor TargetOf(KeyspaceDescriptor saved, string? name, Timestamp at, MetaSnapshot snapshot, string ownRegion)
     {
-        var keepsFactor = !saved.HasDefaultReplicationFactor && !saved.IsSystem && saved.ReplicationFactor <= nodes;
-        var target = saved with
-        {
-            Name = name ?? saved.Name,
-            ReplicationFactor = keepsFactor ? saved.ReplicationFactor : KeyspaceDescriptor.DefaultReplicationFactor,
-            RestoredTo = at,
-        };
-        return !SystemKeyspaces.IsBackedUp(saved.Name) && KeyspaceRules.Check(target) is { } invalid ? throw new GrainDbException(invalid) : target;
+        var target = saved with { Name = name ?? saved.Name, ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor, RestoredTo = at };
+        if ((SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is { } invalid)
+            throw new GrainDbException(invalid);
+        if (RegionRules.CheckIn(snapshot, target) is { } unfit)
+            target = unfit.Code == ErrorCode.InvalidRequest ? target with { Regions = null } : throw new GrainDbException(unfit);
+        var asSaved = target with { ReplicationFactor = saved.ReplicationFactor };
+        var fits = target.Regions is null
+            ? saved.ReplicationFactor <= snapshot.Rings.GetValueOrDefault(RegionRules.RegionForNew(snapshot, target.Name, ownRegion))?.Nodes.Count
+            : RegionRules.CheckIn(snapshot, asSaved) is null;
+        return fits && saved is { HasDefaultReplicationFactor: false, IsSystem: false, ReplicationFactor: >= 1 and <= KeyspaceLimits.MaxReplicationFactor } ? asSaved : target;
     }
 
     private static string Show(Timestamp timestamp) => FormattableString.Invariant($"{timestamp.ToTime():yyyy-MM-dd'T'HH:mm:ss.fff'Z'} ({timestamp})");

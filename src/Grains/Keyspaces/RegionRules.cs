@@ -17,22 +17,27 @@ internal static class RegionRules
     {
         if (keyspace.Regions is not { } regions)
             return null;
-        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsRegions) is { } older)
-            return Failure.NotApplied(ErrorCode.Unavailable, $"node {older.Name} runs an earlier version, which does not know the regions of keyspaces; upgrade it first");
+        if (CheckVersions(snapshot) is { } older)
+            return older;
         var rings = RegionRings.Of(snapshot);
         var rules = AllRules(regions).ToList();
-        var problem = rules.SelectMany(rule => rule.Readers.Prepend(rule.Home)).Concat(regions.Copies).Select(region => RegionProblem(rings, region))
+        var problem = rules.SelectMany(rule => rule.Readers.Prepend(rule.Home)).Concat(regions.Copies).Select(region => RegionProblem(rings, region, "regions"))
             .Concat(rules.Select(rule => rule.Survive == Survival.Region ? SpreadProblem(rings, keyspace) : SizeProblem(rings, keyspace, rule.Home)))
             .Concat(regions.Copies.Select(region => SizeProblem(rings, keyspace, region)))
             .FirstOrDefault(found => found is not null);
         return problem is null ? null : Invalid(problem);
     }
 
+    /// <summary>Returns why no keyspace may get regions yet; null if all nodes know them.</summary>
+    public static Failure? CheckVersions(MetaSnapshot snapshot) => snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsRegions) is { } older
+        ? Failure.NotApplied(ErrorCode.Unavailable, $"node {older.Name} runs an earlier version, which does not know the regions of keyspaces; upgrade it first")
+        : null;
+
     /// <summary>Returns why a region cannot hold data; null if it can.</summary>
-    public static string? RegionProblem(RegionRings rings, string region) =>
+    public static string? RegionProblem(RegionRings rings, string region, string member) =>
         rings.DataRegions.Contains(region, StringComparer.Ordinal) ? null
-        : rings.WitnessRegions.Contains(region, StringComparer.Ordinal) ? $"regions: {Quote(region)} is a witness, which holds no data; choose among {string.Join(", ", rings.DataRegions)}"
-        : $"regions: there is no region {Quote(region)} with an active node; choose among {string.Join(", ", rings.DataRegions)}";
+        : rings.WitnessRegions.Contains(region, StringComparer.Ordinal) ? $"{member}: {Quote(region)} is a witness, which holds no data; choose among {string.Join(", ", rings.DataRegions)}"
+        : $"{member}: there is no region {Quote(region)} with an active node; choose among {string.Join(", ", rings.DataRegions)}";
 
     /// <summary>The replication factor of a keyspace that asks for none: 3, or fewer where the regions are small.</summary>
     public static int DefaultFactor(RegionRings rings, KeyspaceRegions regions) => Math.Clamp(

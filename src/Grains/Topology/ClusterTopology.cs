@@ -3,6 +3,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ring;
 
@@ -52,6 +53,12 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
             if (await TryBeginAsync(snapshot, nodes, placement, operation, [MetaChange.Delete(MetaRows.PlanKey(plan))], cancellationToken) is { } view)
                 return view;
         }
+    }
+
+    public async Task<KeyspacePlan> PlanKeyspaceAsync(string keyspace, KeyspacePatch patch, CancellationToken cancellationToken)
+    {
+        var sizeOf = await sizes.AskAsync(cancellationToken);
+        return KeyspacePlans.Of(await meta.RefreshAsync(cancellationToken), keyspace, patch, sizeOf, sizes.ForecastSeconds);
     }
 
     public async Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken)
@@ -136,6 +143,8 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
     /// <exception cref="GrainDbException">A node that is to be empty would have to keep a range, because there are too few others.</exception>
     private static void Check(MetaSnapshot snapshot, IReadOnlyCollection<string> emptied, PlacementPlan placement)
     {
+        if (RuleProgress.FindLastReaders(snapshot, emptied) is var (keyspace, region))
+            throw Failed(ErrorCode.WouldLoseReplicas, $"keyspace '{keyspace}' has readers in region {region}, which would have no active node; change its regions first");
         var targets = placement.Ranges.ToDictionary(planned => planned.Range.Id, planned => planned.Target);
         var stuck = snapshot.Ranges
             .Where(range => snapshot.FindActive(range.Keyspace) is not null && (targets.GetValueOrDefault(range.Id) ?? [.. range.Nodes]).Any(emptied.Contains))
@@ -171,6 +180,8 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
 
     private string? WhatFor(MetaSnapshot snapshot, OperationRow operation)
     {
+        if (operation.FollowsRules && RuleProgress.FindDown(snapshot, operation, name => live.Find(name) is not null) is [_, ..] needed)
+            return $"{string.Join(", ", needed)}: down; the rules need nodes there";
         var moves = snapshot.Moves.Where(move => !move.IsReached).ToList();
         var down = moves.SelectMany(move => move.Target).Distinct(StringComparer.Ordinal).Where(name => live.Find(name) is null).Order(StringComparer.Ordinal).ToList();
         return down.Count > 0 ? $"{string.Join(", ", down)}: down; after {node.DeadNodeTimeout.TotalMinutes:0} minutes the ranges go elsewhere"

@@ -13,6 +13,7 @@ internal static class TopologyParts
         services.AddSingleton<RangeSizes>();
         services.AddSingleton<PartitionMoves>();
         services.AddSingleton<RuleMoves>();
+        services.AddSingleton<PlannedFailover>();
         services.AddSingleton<StrayReplicas>();
         services.AddSingleton<IClusterTopology, ClusterTopology>();
         services.AddPart<Balancer>();

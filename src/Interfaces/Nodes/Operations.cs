@@ -116,6 +116,9 @@ public interface IClusterTopology
     /// <exception cref="Errors.GrainDbException"><c>PlanNotFound</c>; <c>PlanOutdated</c>: the cluster changed since it was made.</exception>
     Task<OperationView> CommitPlanAsync(string plan, CancellationToken cancellationToken);
 
+    /// <summary>Tells what a change of a keyspace's regions would move and cost. Changes nothing, and fails where the change would.</summary>
+    Task<Keyspaces.KeyspacePlan> PlanKeyspaceAsync(string keyspace, Keyspaces.KeyspacePatch patch, CancellationToken cancellationToken) => throw new NotSupportedException();
+
     /// <summary>Operations, the newest first: those that run, and the last that ended.</summary>
     Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken);
 

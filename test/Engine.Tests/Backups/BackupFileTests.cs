@@ -66,11 +66,14 @@ public sealed class BackupFileTests : IDisposable
         var usual = new KeyspaceDescriptor { Name = "usual" };
         var saved = usual with { Name = "k", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = 2, SplitKeys = [[7]], ReplicationFactor = 5, CreatedAt = new(9) };
         saved = saved with { HasDefaultReplicationFactor = true, Retention = TimeSpan.FromDays(2), Conflict = ConflictPolicy.Counter, Sloppy = true, DefaultIsolation = IsolationLevel.Serializable };
+        HomeRule rule = new("us/", "us") { Survive = Survival.Region, Readers = ["ap"] };
+        saved = saved with { Regions = new() { Home = "eu", Survive = Survival.Region, Readers = ["us"], Rules = [rule], Copies = ["sa"], IsPinned = true } };
 
         var read = ManifestCodec.Decode(ManifestCodec.Encode(new(default, default, default, 1, null, [new(saved, 1, [[]], false, default, new(8, 0, ""))])))!.Parts[0].Keyspace;
 
         Assert.Equal(saved.SplitKeys, read.SplitKeys);
-        Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys });
+        Assert.Equivalent(saved.Regions, read.Regions, strict: true);
+        Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys, Regions = saved.Regions });
         var notSaved = typeof(KeyspaceDescriptor).GetProperties().Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
         Assert.Equal([nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
     }

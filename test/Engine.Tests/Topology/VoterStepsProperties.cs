@@ -11,6 +11,10 @@ public sealed class VoterStepsProperties
     private static readonly Gen<string[]> Nodes = Gen.Int[0, 8].HashSet[1, 5].Select(numbers => numbers.Select(number => $"node{number}").ToArray());
 
     [Fact]
+    public void A_voter_is_replaced_by_one_of_its_region() =>
+        Assert.Equal(["eu1", "us1", "ap2"], VoterSteps.Next(["eu1", "ap1", "us1"], "eu1", ["eu1", "us2", "ap2"], static _ => true, static _ => true, static node => node[..2]));
+
+    [Fact]
     public void Every_range_arrives_and_its_leader_is_a_voter_through_each_change() => Gen.Select(Nodes, Nodes, Gen.Int[0, 4]).Sample((start, target, chosen) =>
     {
         IReadOnlyList<string> voters = start;

@@ -1,0 +1,102 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace GrainDb.Cluster.Tests.Regions;
+
+public sealed class HomeTests
+{
+    private const string Ruled = """{"regions":{"home":"eu","survive":"region","readers":[],"rules":[{"prefix":"us/","home":"us","survive":"node","readers":[]}]}}""";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Ranges_are_created_at_home_and_follow_new_rules_and_a_planned_failover_under_writes()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us", "ap"], Nodes = 1, Patience = Hanging.Limit });
+        var http = cluster.Nodes[2].Http;
+        http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        await cluster.UntilAsync(async () => await NodesAsync(cluster, SystemKeyspaces.Meta) == "eu1 us1 ap1");
+
+        var refused = await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/shop", "{}", HttpStatusCode.BadRequest);
+        Assert.Contains("regions.home is missing", refused.GetProperty("detail").GetString(), StringComparison.Ordinal);
+        await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/shop", """{"regions":{"home":"eu"}}""", HttpStatusCode.Created);
+        await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/shop", """{"regions":{"home":"us"}}""", HttpStatusCode.Conflict);
+        await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/carts", """{"family":"eventual","partitions":1,"regions":["eu","us"]}""", HttpStatusCode.Created);
+        await SendAsync(http, HttpMethod.Put, "/v1/kv/carts/c", "1", HttpStatusCode.OK, HttpStatusCode.Created);
+        Assert.Equal(("eu1", "eu1 us1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
+
+        using var stop = new CancellationTokenSource();
+        var writing = CountAsync(http, stop.Token);
+        try
+        {
+            await ChangeRulesAsync(cluster, http);
+            var failover = await cluster.Nodes[1].Services.GetRequiredService<PlannedFailover>().BeginAsync("eu", "us", keyspace: null, Token);
+            await UntilDoneAsync(cluster, http, failover.Id);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+        }
+
+        var written = (await writing).ToString(CultureInfo.InvariantCulture);
+        Assert.Equal((written, written), (await http.GetStringAsync("/v1/kv/shop/a", Token), await http.GetStringAsync("/v1/kv/shop/us%2Fa", Token)));
+        Assert.Equal("us1 eu1 ap1 | us1 | us1 eu1 ap1", await NodesAsync(cluster, "shop"));
+        Assert.Equal(("us1", "us1 eu1 ap1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
+        await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<Grains.Node.LocalRanges>().Find(RangeId.Meta) is not null));
+        Assert.Equal("1", await http.GetStringAsync("/v1/kv/carts/c", Token));
+    }
+
+    private static async Task ChangeRulesAsync(GrainDbCluster cluster, HttpClient http)
+    {
+        var plan = await SendAsync(http, HttpMethod.Post, "/v1/keyspaces/shop/plan", Ruled, HttpStatusCode.OK);
+        Assert.Equal((2, 3), (plan.GetProperty("splits").GetInt32(), plan.GetProperty("moves").GetArrayLength()));
+        Assert.Equal("eu1", await NodesAsync(cluster, "shop"));
+
+        var shop = await SendAsync(http, HttpMethod.Patch, "/v1/keyspaces/shop", Ruled, HttpStatusCode.OK);
+        var carts = await SendAsync(http, HttpMethod.Patch, "/v1/keyspaces/carts", """{"regions":["ap"]}""", HttpStatusCode.OK);
+        await UntilDoneAsync(cluster, http, shop.GetProperty("operation").GetString());
+        await UntilDoneAsync(cluster, http, carts.GetProperty("operation").GetString());
+
+        Assert.Equal(Ruled, $$"""{"regions":{{(await http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/shop", Token)).GetProperty("regions")}}}""");
+        Assert.Equal(("eu1 us1 ap1 | us1 | eu1 us1 ap1", "ap1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
+    }
+
+    /// <summary>Counts up in a key of each rule. Every write must succeed, and find the previous one.</summary>
+    private static async Task<int> CountAsync(HttpClient http, CancellationToken stop)
+    {
+        var count = 0;
+        for (; count == 0 || !stop.IsCancellationRequested; count++)
+        {
+            foreach (var path in new[] { "/v1/kv/shop/a", "/v1/kv/shop/us%2Fa" })
+            {
+                if (count > 0)
+                    Assert.Equal(count.ToString(CultureInfo.InvariantCulture), await http.GetStringAsync(path, Token));
+                await SendAsync(http, HttpMethod.Put, path, (count + 1).ToString(CultureInfo.InvariantCulture), count == 0 ? HttpStatusCode.Created : HttpStatusCode.OK);
+            }
+        }
+
+        return count;
+    }
+
+    private static Task UntilDoneAsync(GrainDbCluster cluster, HttpClient http, string? operation) =>
+        cluster.UntilAsync(async () => (await http.GetFromJsonAsync<JsonElement>($"/v1/operations/{operation}", Token)).GetProperty("state").GetString() == "done");
+
+    private static async Task<string> NodesAsync(GrainDbCluster cluster, string keyspace) =>
+        string.Join(" | ", (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges.Select(range => string.Join(' ', range.Nodes)));
+
+    private static async Task<JsonElement> SendAsync(HttpClient http, HttpMethod method, string path, string body, params HttpStatusCode[] expected)
+    {
+        using var request = new HttpRequestMessage(method, path) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
+        using var answer = await http.SendAsync(request, Token);
+        var text = await answer.Content.ReadAsStringAsync(Token);
+        Assert.True(expected.Contains(answer.StatusCode), $"{method} {path}: {answer.StatusCode} {text}");
+        return text.Length == 0 ? default : JsonElement.Parse(text);
+    }
+}
