@@ -3,7 +3,9 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,7 +51,7 @@ public sealed class HomeTests
         Assert.Equal((written, written), (await http.GetStringAsync("/v1/kv/shop/a", Token), await http.GetStringAsync("/v1/kv/shop/us%2Fa", Token)));
         Assert.Equal("us1 eu1 ap1 | us1 | us1 eu1 ap1", await NodesAsync(cluster, "shop"));
         Assert.Equal(("us1", "us1 eu1 ap1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
-        await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<Grains.Node.LocalRanges>().Find(RangeId.Meta) is not null));
+        await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<LocalRanges>().Find(RangeId.Meta) is not null));
         Assert.Equal("1", await http.GetStringAsync("/v1/kv/carts/c", Token));
     }
 
