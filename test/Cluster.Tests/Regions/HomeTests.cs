@@ -24,7 +24,7 @@ public sealed class HomeTests
         await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us", "ap"], Nodes = 1, Patience = Hanging.Limit });
         var http = cluster.Nodes[2].Http;
         http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
-        await cluster.UntilAsync(async () => await NodesAsync(cluster, SystemKeyspaces.Meta) == "eu1 us1 ap1");
+        await cluster.UntilAsync(async () => await NodesAsync(cluster, SystemKeyspaces.Meta) == "eu1 ap1 us1");
 
         var refused = await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/shop", "{}", HttpStatusCode.BadRequest);
         Assert.Contains("regions.home is missing", refused.GetProperty("detail").GetString(), StringComparison.Ordinal);
@@ -49,8 +49,8 @@ public sealed class HomeTests
 
         var written = (await writing).ToString(CultureInfo.InvariantCulture);
         Assert.Equal((written, written), (await http.GetStringAsync("/v1/kv/shop/a", Token), await http.GetStringAsync("/v1/kv/shop/us%2Fa", Token)));
-        Assert.Equal("us1 eu1 ap1 | us1 | us1 eu1 ap1", await NodesAsync(cluster, "shop"));
-        Assert.Equal(("us1", "us1 eu1 ap1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
+        Assert.Equal("us1 ap1 eu1 | us1 | us1 ap1 eu1", await NodesAsync(cluster, "shop"));
+        Assert.Equal(("us1", "us1 ap1 eu1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
         await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<LocalRanges>().Find(RangeId.Meta) is not null));
         Assert.Equal("1", await http.GetStringAsync("/v1/kv/carts/c", Token));
     }
@@ -67,7 +67,7 @@ public sealed class HomeTests
         await UntilDoneAsync(cluster, http, carts.GetProperty("operation").GetString());
 
         Assert.Equal(Ruled, $$"""{"regions":{{(await http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/shop", Token)).GetProperty("regions")}}}""");
-        Assert.Equal(("eu1 us1 ap1 | us1 | eu1 us1 ap1", "ap1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
+        Assert.Equal(("eu1 ap1 us1 | us1 | eu1 ap1 us1", "ap1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
     }
 
     /// <summary>Counts up in a key of each rule. Every write must succeed, and find the previous one.</summary>
@@ -90,8 +90,12 @@ public sealed class HomeTests
     private static Task UntilDoneAsync(GrainDbCluster cluster, HttpClient http, string? operation) =>
         cluster.UntilAsync(async () => (await http.GetFromJsonAsync<JsonElement>($"/v1/operations/{operation}", Token)).GetProperty("state").GetString() == "done");
 
-    private static async Task<string> NodesAsync(GrainDbCluster cluster, string keyspace) =>
-        string.Join(" | ", (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges.Select(range => string.Join(' ', range.Nodes)));
+    /// <summary>The first node of each range, and then the others by name: their order follows that in which the regions happened to join.</summary>
+    private static async Task<string> NodesAsync(GrainDbCluster cluster, string keyspace)
+    {
+        var ranges = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges;
+        return string.Join(" | ", ranges.Select(range => string.Join(' ', range.Nodes.Take(1).Concat(range.Nodes.Skip(1).Order(StringComparer.Ordinal)))));
+    }
 
     private static async Task<JsonElement> SendAsync(HttpClient http, HttpMethod method, string path, string body, params HttpStatusCode[] expected)
     {

@@ -20,7 +20,7 @@ internal sealed class RegionCatalog
         Write(MetaChange.Put(MetaRows.CatalogKey, new CatalogRow(Guid.NewGuid(), CatalogRow.FirstRangeId, 1) { Regions = [] }));
         foreach (var region in regions)
             Join(region, nodes);
-        ReplicaDescriptor[] voters = [.. Snapshot.Nodes.Take(Math.Min(3, nodes)).Select(node => new ReplicaDescriptor(node.Name, Guid.NewGuid()))];
+        ReplicaDescriptor[] voters = [.. Snapshot.Nodes.Where(node => node.Region == regions[0]).Take(Math.Min(3, nodes)).Select(node => new ReplicaDescriptor(node.Name, Guid.NewGuid()))];
         Write(MetaChange.Put(SystemKeyspaces.MetaKeyspace with { ReplicationFactor = voters.Length }, KeyspaceState.Active));
         Write(MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), new RangeDescriptor(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, voters)));
     }

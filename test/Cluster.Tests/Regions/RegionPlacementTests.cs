@@ -66,7 +66,7 @@ public sealed class RegionPlacementTests
 
         AssertAll("us us us", catalog, "home");
         AssertAll("us us us eu eu eu", catalog, "copies");
-        AssertAll("eu us ap", catalog, "wide");
+        AssertAll("eu ap us", catalog, "wide");
         AssertAll("eu eu ap ap us", catalog, "wider");
     }
 
