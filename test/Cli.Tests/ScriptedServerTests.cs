@@ -118,6 +118,20 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         Assert.Equal((health == "healthy" ? 0 : 1, health), (run.ExitCode, run.Text.Split(':')[0]));
     }
 
+    [Theory]
+    [InlineData("eu us ap", "member", "healthy")]
+    [InlineData("eu us ap", "unreachable", "degraded")]
+    [InlineData("eu eu eu", "member", "degraded")]
+    public async Task A_reader_is_no_voter_and_only_the_home_could_hold_more_voters(string regions, string reader, string health)
+    {
+        var nodes = regions.Split(' ').Select((region, node) => $$"""{"name":"{{node}}","region":"{{region}}","state":"active","live":true}""");
+        Answer("/v1/nodes", $$"""{"nodes":[{{string.Join(',', nodes)}}]}""");
+        Answer("/v1/ranges", $$"""{"ranges":[{"replicas":[{"node":"0","state":"member"},{"node":"1","role":"reader","state":"{{reader}}"}]}]}""");
+        Answer("/v1/operations", """{"operations":[]}""");
+
+        Assert.Equal(health, (await User.RunAsync("status")).Text.Split(':')[0]);
+    }
+
     [Fact]
     public async Task An_export_that_fails_halfway_leaves_an_empty_file_empty()
     {

@@ -16,13 +16,21 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
 
     public const int UsualReplicas = 3;
 
-    private readonly bool _hasEnoughNodes = nodes.Count(node => node.Text("state") == "active") >= UsualReplicas;
+    /// <summary>The nodes of regions that could hold the usual number of replicas.</summary>
+    private readonly HashSet<string> _withEnoughNodes =
+    [
+        .. nodes.GroupBy(node => node.Text("region"), StringComparer.Ordinal)
+            .Where(region => region.Count(node => node.Text("state") == "active") >= UsualReplicas)
+            .SelectMany(region => region, (_, node) => node.Text("name")),
+    ];
+
     private readonly HashSet<string?> _askedForFew = [.. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString())];
 
     public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
 
     /// <summary>Whether a range still has the one replica with which its database began.</summary>
-    public bool LacksReplicas(JsonElement range) => _hasEnoughNodes && Voters(range).Count < UsualReplicas && !_askedForFew.Contains(range.Text("keyspace"));
+    public bool LacksReplicas(JsonElement range) =>
+        Voters(range) is [var first, ..] and { Count: < UsualReplicas } && _withEnoughNodes.Contains(NodeOf(first)) && !_askedForFew.Contains(range.Text("keyspace"));
 
     public string Of(JsonElement range)
     {
