@@ -36,7 +36,8 @@ public sealed class BrokenVariantTests
     {
         Assert.SkipWhen(!Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise), "needs many seeds, so only in the longer form");
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
-        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness) };
+        var needsRegions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness);
+        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = needsRegions };
         var summary = Seeds.Run(1, MaxSeeds, options, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");

@@ -215,7 +215,8 @@ internal sealed class FakeReplica(RangeId range, string node) : IReplicaGrain
     {
         Scans.Add(request);
         await EnterAsync();
-        return Failure is not null ? ScanResult.Failed(Failure) : new ScanResult { ReadTimestamp = At(request.AsOf), ServedBy = Me, Staleness = Staleness };
+        var at = request.MayReadEarlier && Closed < request.AsOf ? Closed : At(request.AsOf);
+        return Failure is not null ? ScanResult.Failed(Failure) : new ScanResult { ReadTimestamp = at, ServedBy = Me, Staleness = Staleness };
     }
 
     public Task<PromiseAnswer> PromiseAsync(PromiseRequest request) => throw new NotSupportedException();
@@ -339,6 +340,10 @@ internal sealed class FakeMetaLeader : SilentRange
         _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null) { RecordFormat = NodeRow.CurrentRecordFormat });
         Interfere();
     }
+
+    /// <summary>The keyspace names its home.</summary>
+    public void NameHome() => _rows[MetaRows.KeyspaceKey("wide")] =
+        MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "wide", Regions = new KeyspaceRegions { Home = "local" } }, KeyspaceState.Active));
 
     /// <summary>Cuts the left range at <c>g</c>; what is above belongs to a new range.</summary>
     public void SplitLeft(RangeId upper)

@@ -177,6 +177,21 @@ public sealed class ReadRoutingTests
     }
 
     [Fact]
+    public async Task With_regions_a_page_is_read_anew_at_the_snapshot_of_a_replica_that_lags_and_tells_its_staleness()
+    {
+        var ranges = new FakeRanges("n2");
+        ranges.Meta.NameHome();
+        var left = ranges.Replica(FakeRanges.Left, "n2").Serves(closed: 800, stalenessMs: 20);
+        var right = ranges.Replica(FakeRanges.Right, "n2").Serves(closed: 790, stalenessMs: 30);
+
+        var page = await ScanAsync(ranges, LocalOnly);
+
+        Assert.Equal((new Timestamp(790), TimeSpan.FromMilliseconds(30)), (page.ReadTimestamp, page.Staleness));
+        Assert.Equal([Timestamp.Zero, new Timestamp(790)], left.Scans.Select(scan => scan.AsOf));
+        Assert.All(right.Scans, scan => Assert.Equal(LocalOnly, scan.Consistency));
+    }
+
+    [Fact]
     public async Task A_session_s_scan_that_leaders_serve_lies_above_what_the_session_has_seen()
     {
         var ranges = new FakeRanges("n2");
