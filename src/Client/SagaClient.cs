@@ -35,7 +35,7 @@ public sealed class SagaClient
     /// <summary>Starts a saga. Starting it again with the same id, definition and input changes nothing, so a program can do that after a crash.</summary>
     /// <typeparam name="T">Type of the input.</typeparam>
     /// <param name="definition">Name of its definition. It gets the newest version.</param>
-    /// <param name="id">Its id: 1 to 128 letters, digits and <c>. _ -</c>.</param>
+    /// <param name="id">Its id: 1 to 128 letters, digits and <c>. _ -</c>. <c>us:NAME</c> is at home in region <c>us</c>.</param>
     /// <param name="input">Its input.</param>
     /// <param name="type">Describes the type of the input.</param>
     /// <param name="cancellationToken">Ends the call.</param>

@@ -1,14 +1,18 @@
 using System.ComponentModel;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Api.Orders;
 
 /// <summary>The body of <c>POST /v1/orders</c>.</summary>
 public sealed record OrderBody
 {
-    [Description("Its id, 1 to 128 of A-Z a-z 0-9 . _ -; random by default. A repetition with the same id and content places no second order.")]
+    [Description("Its id, 1 to 128 of A-Z a-z 0-9 . _ -; random by default. us:NAME is at home in region us. A repetition with the same id and content places no second order.")]
     public string? Id { get; init; }
+
+    [Description("The region that runs it, if there is no id. By default the region that was asked; with an Idempotency-Key, the first region.")]
+    public string? Region { get; init; }
 
     [Description("The customer, 1 to 256 characters.")]
     public string? Customer { get; init; }
@@ -67,7 +71,7 @@ internal static class OrderBinder
     }
 
     /// <summary>Checks an id that a client chose.</summary>
-    public static string CheckId(string id) => IsName(id) ? id : throw Wrong("id", id, $"it must be {NameRule}");
+    public static string CheckId(string id) => SagaId.IsValid(id) ? id : throw Wrong("id", id, $"it must be {SagaId.Rule}");
 
     private static Interfaces.Errors.GrainDbException Wrong(string member, string? value, string rule) =>
         BadInput.Request($"The JSON body is wrong at $.{member}: it is {(value is null ? "missing" : $"'{QueryParameters.Shorten(value)}'")}; {rule}.");

@@ -25,7 +25,7 @@ internal static class OrderRoutes
             .WithIdempotencyBesideId()
             .WithAnswer(StatusCodes.Status202Accepted, "The order is durable. From now on its saga runs to its end, also when nodes fail.", typeof(OrderView))
             .WithResponseHeader("Location", "The order.")
-            .WithErrors([.. Calls, .. Bodies]);
+            .WithErrors([.. Calls, .. Bodies, ErrorCode.RegionNotFound]);
         routes.Map("GET", "/v1/orders/{id}", operations.Endpoint("order_get", orders.GetAsync)).Described().WithName("getOrder")
             .WithSummary("Get an order").WithDescription("The order with its saga.")
             .WithPath(OrdersApi.IdParameter, "The order.")

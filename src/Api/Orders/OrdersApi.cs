@@ -42,9 +42,10 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
         var key = IdempotencyKey.Read(context);
         var body = await JsonBody.ReadAsync(context, OrderBodyJson.Default.OrderBody, options.MaxRequestBytes);
         var input = OrderBinder.Bind(body);
+        var region = KeyedSagas.RegionOf(sagas, body.Region, body.Id, key);
         var (id, unknown) = body.Id is { } chosen ? (OrderBinder.CheckId(chosen), null)
-            : key is null ? ($"order-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16))}", null)
-            : await KeyedSagas.FindIdAsync(sagas, key, IdOf, timeout, context.RequestAborted);
+            : key is null ? (SagaId.In(region, $"order-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16))}"), null)
+            : await KeyedSagas.FindIdAsync(sagas, key, form => SagaId.In(region, IdOf(form)), timeout, context.RequestAborted);
         if (unknown is not null)
             return unknown;
         var start = new SagaStart(id, Definition, Version, JsonSerializer.SerializeToUtf8Bytes(input, OrderJson.Default.OrderInput)) { IsSameOnAnyVersion = true };
@@ -75,7 +76,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
         var wait = ReadWait(query);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         IdempotencyKey.Refuse(context.Request.Headers, "reads change nothing.");
-        if (!OrderBinder.IsName(id))
+        if (!SagaId.IsValid(id))
             return NotFound(id);
         var answer = await stop.WaitAsync(wait, (most, ending) => sagas.FindAsync(id, most, timeout, ending), context.RequestAborted);
         if (answer is { Failure.Code: ErrorCode.SagaNotFound } or { Saga.Summary.Definition: not Definition })

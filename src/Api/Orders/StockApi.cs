@@ -4,6 +4,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Http;
 
@@ -76,7 +77,7 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
     private static Failure? ReadName(HttpContext context, ErrorCode otherwise, out string name)
     {
         name = (string?)context.Request.RouteValues[NameParameter] ?? "";
-        return OrderBinder.IsName(name)
+        return OrderBinder.IsName(name) || (otherwise == ErrorCode.ShipmentNotFound && SagaId.IsValid(name))
             ? null
             : Failure.NotApplied(otherwise, $"'{QueryParameters.Shorten(name)}' is not a valid name; "
                 + $"it must be 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -.");

@@ -1,4 +1,5 @@
 using GrainDb.Api.Idempotency;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 
@@ -7,6 +8,24 @@ namespace GrainDb.Api.Sagas;
 /// <summary>Derives the id of a saga from its <c>Idempotency-Key</c> if the client sends no id, so that a repetition finds the same saga.</summary>
 internal static class KeyedSagas
 {
+    /// <summary>
+    /// Returns the region for the id of a start. Only a drawn id depends on the node that was asked, because a repetition may reach another region.
+    /// </summary>
+    /// <param name="sagas">The store.</param>
+    /// <param name="region">The region that the client named; null for none.</param>
+    /// <param name="id">The id that the client chose; null for none.</param>
+    /// <param name="key">The <c>Idempotency-Key</c>; null for none.</param>
+    public static string? RegionOf(ISagaStore sagas, string? region, string? id, string? key)
+    {
+        if (region is null)
+            return id is null && key is null ? sagas.OwnRegion : null;
+        if (!SagaId.IsValid(SagaId.In(region, "name")))
+            throw BadInput.Request($"\"region\" is '{QueryParameters.Shorten(region)}'; it must be the name of a region.");
+        return id is null || SagaId.RegionOf(id) == region
+            ? region
+            : throw BadInput.Request($"The id '{QueryParameters.Shorten(id)}' is not at home in region {region}. Begin it with '{region}:', or leave \"region\" out.");
+    }
+
     /// <summary>
     /// Clients send a key quoted or bare (<see cref="IdempotencyKey"/>). Both forms get the id of the bare form, so they start one saga, also at the
     /// same moment. Earlier versions derived the id from the form that was sent. So this looks for an existing saga under both ids. And while the

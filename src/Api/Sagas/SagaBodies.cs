@@ -6,8 +6,11 @@ namespace GrainDb.Api.Sagas;
 /// <summary>The body of <c>POST /v1/sagas</c>.</summary>
 public sealed record SagaStartBody
 {
-    [Description("1 to 128 of A-Z a-z 0-9 . _ -, unique among the stored sagas. By default it is derived from the Idempotency-Key, or random.")]
+    [Description("1 to 128 of A-Z a-z 0-9 . _ -, unique among the stored sagas. us:NAME is at home in region us. By default it is derived from the Idempotency-Key, or random.")]
     public string? Id { get; init; }
+
+    [Description("The region that runs it, if there is no id. By default the region that was asked; with an Idempotency-Key, the first region.")]
+    public string? Region { get; init; }
 
     [Description("Name of the definition.")]
     public string? Definition { get; init; }

@@ -110,7 +110,7 @@ public sealed record SagaHistoryDocument(
 public sealed record SagaEventDocument(
     [property: Description("0, 1, ….")] int Sequence,
     [property: Description("started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, pivotPassed, signalReceived, "
-        + "cancelRequested, deadlinePassed, stuck, operator or ended.")] string Event,
+        + "cancelRequested, deadlinePassed, stuck, failedOver, operator or ended.")] string Event,
     [property: Description("When it happened, by the clock of the node that recorded it.")] string At,
     string? Step);
 

@@ -67,7 +67,7 @@ internal static class SagaRoutes
             .WithAnswer(StatusCodes.Status202Accepted, "The start is durable, by this request or an earlier one with the same content.", typeof(SagaDocument))
             .WithResponseHeader("Location", "The saga.")
             .WithIdempotencyBesideId()
-            .WithErrors([.. Writes, ErrorCode.SagaDefinitionNotFound, ErrorCode.IdempotencyMismatch]);
+            .WithErrors([.. Writes, ErrorCode.SagaDefinitionNotFound, ErrorCode.IdempotencyMismatch, ErrorCode.RegionNotFound]);
 
     private static void MapList(this IEndpointRouteBuilder routes, RequestDelegate list) =>
         routes.Map("GET", Root, list).Described().WithName("listSagas")
@@ -76,10 +76,11 @@ internal static class SagaRoutes
             .WithQuery("status", "Only sagas with one of these statuses, separated by commas. stuck means stuckForward and stuckBackward.")
             .WithQuery("definition", "Only sagas of this definition.")
             .WithQuery(SagaRequest.StepParameter, "Only sagas at this step.")
+            .WithQuery("region", "Only the sagas of this region. Such a list needs no other region.")
             .WithQuery("olderThan", "Only sagas that started longer ago than this: 15m, 1h, 7d.")
             .Paged()
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(SagaPageDocument))
-            .WithErrors(Reads);
+            .WithErrors([.. Reads, ErrorCode.RegionNotFound]);
 
     private static void MapGet(this IEndpointRouteBuilder routes, RequestDelegate find) =>
         routes.Map("GET", One, find).Described().OfSaga().WithName("getSaga")

@@ -33,9 +33,10 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
         if (body.Version is < 1)
             throw BadInput.Request($"\"version\" is {body.Version}; it must be a whole number from 1.");
         var timeout = KeyRequest.ReadTimeout(headers);
+        var region = KeyedSagas.RegionOf(sagas, body.Region, body.Id, key);
         var (id, unknown) = body.Id is not null || key is null
-            ? (body.Id ?? Guid.CreateVersion7(time.GetUtcNow()).ToString("N"), null)
-            : await KeyedSagas.FindIdAsync(sagas, key, IdOf, timeout, context.RequestAborted);
+            ? (body.Id ?? SagaId.In(region, Guid.CreateVersion7(time.GetUtcNow()).ToString("N")), null)
+            : await KeyedSagas.FindIdAsync(sagas, key, form => SagaId.In(region, IdOf(form)), timeout, context.RequestAborted);
         if (unknown is not null)
             return unknown;
         var input = Encoding.UTF8.GetBytes((body.Input ?? NoInput).GetRawText());
@@ -65,12 +66,13 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
 
     public async ValueTask<Failure?> ListAsync(HttpContext context)
     {
-        var query = QueryParameters.Read(context, "status", "definition", SagaRequest.StepParameter, "olderThan", SagaRequest.CursorParameter, SagaRequest.LimitParameter);
+        var query = QueryParameters.Read(context, "status", "definition", SagaRequest.StepParameter, "olderThan", "region", SagaRequest.CursorParameter, SagaRequest.LimitParameter);
         var page = await sagas.ListAsync(
             new SagaQuery
             {
                 Statuses = [.. (query.Text("status")?.Split(',') ?? []).SelectMany(status => status == Stuck ? ["stuckForward", "stuckBackward"] : new[] { status })],
                 Definition = query.Text("definition"),
+                Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),
                 StartedBefore = ReadAge(query) is { } age ? time.GetUtcNow() - age : null,
                 Cursor = query.Text(SagaRequest.CursorParameter),

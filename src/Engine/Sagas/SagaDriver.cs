@@ -31,6 +31,7 @@ public sealed class SagaDriver
     private Batch? _batch;
     private int _failures;
     private DateTimeOffset _notBefore;
+    private DateTimeOffset _failedOverAt;
 
     /// <param name="id">The saga's id.</param>
     /// <param name="jitter">Uniform in [0, 1).</param>
@@ -55,6 +56,9 @@ public sealed class SagaDriver
     {
         if (_batch is not null || _isReading)
             return [];
+
+        // This node's clock may be behind the one that stamped the failover. Newer rows must not look older than it.
+        now = now < _failedOverAt ? _failedOverAt : now;
         if (now < _notBefore)
             return [new SagaEffect.Wait(_notBefore)];
         var appendsUnread = !_isLoaded && _mayAppendUnread && _proposals.Exists(proposal => proposal.Starts is not null);
@@ -134,6 +138,12 @@ public sealed class SagaDriver
         foreach (var proposal in _proposals.Where(proposal => proposal.Sent.Exists(sent => rows.Any(row => row.Span.SequenceEqual(sent)))).ToList())
             Complete(proposal, new SagaVerdict.Already(IsRepeated: false));
     }
+
+    /// <summary>
+    /// Reports the last forced failover of the log, before <see cref="Next"/>. The driver reads the log again, because it may have lost rows. A saga whose
+    /// last row is older gets a row that holds it.
+    /// </summary>
+    public void FailedOver(DateTimeOffset at) => (_failedOverAt, _isLoaded) = (at, false);
 
     /// <summary>Reports that the log could not be read.</summary>
     public void LoadFailed(DateTimeOffset now)
@@ -226,6 +236,8 @@ public sealed class SagaDriver
     private Batch? FormBatch(DateTimeOffset now)
     {
         var batch = new Batch(State);
+        if (_isLoaded && State is { End: null } live && live.UpdatedAt < _failedOverAt)
+            batch.Add(new SagaEvent.FailedOver(now));
         TakeProposals(batch, now);
         TakeAnswers(batch, now);
         var inFlight = _inFlight.Except(batch.Answers.Select(answer => answer.Call.Step.Step.Name)).ToHashSet();

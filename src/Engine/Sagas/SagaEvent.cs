@@ -22,6 +22,7 @@ namespace GrainDb.Engine.Sagas;
 [JsonDerivedType(typeof(DeadlinePassed), "deadlinePassed")]
 [JsonDerivedType(typeof(Stuck), "stuck")]
 [JsonDerivedType(typeof(Operator), "operator")]
+[JsonDerivedType(typeof(FailedOver), "failedOver")]
 [JsonDerivedType(typeof(Ended), "ended")]
 public abstract record SagaEvent(DateTimeOffset At)
 {
@@ -115,6 +116,10 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// <param name="Output">For <see cref="SagaOperatorAction.Skip"/>: replaces the service's output.</param>
     public sealed record Operator(
         DateTimeOffset At, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] SagaOperatorAction Action, string? Step, string Actor, string Reason, JsonElement Output) : SagaEvent(At);
+
+    /// <summary>A forced failover may have lost rows before this one, whose calls were made. The saga does nothing until a person resumes it.</summary>
+    /// <param name="At">When the row was appended; not before the failover.</param>
+    public sealed record FailedOver(DateTimeOffset At) : SagaEvent(At);
 
     /// <summary>The saga ended. This is the last row.</summary>
     /// <param name="At">When the row was appended.</param>

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Sagas;
+
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>The limits of sagas.</summary>
@@ -10,7 +12,7 @@ public static class SagaLimits
     public const int MaxNameLength = 64;
 
     /// <summary>The longest id of a saga.</summary>
-    public const int MaxIdLength = 128;
+    public const int MaxIdLength = SagaId.MaxLength;
 
     /// <summary>The most bytes of a definition, an input, an output or a signal's payload, as JSON.</summary>
     public const int MaxDocumentBytes = 64 * 1024;

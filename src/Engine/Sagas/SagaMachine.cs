@@ -26,6 +26,8 @@ public static class SagaMachine
         ArgumentNullException.ThrowIfNull(inFlight);
         if (state.End is not null)
             return [];
+        if (state.IsHeld)
+            return [new SagaAction.Wait(null)];
         if (state.IsLogFull)
             return NextWithFullLog(state, now);
         if (state.Definition.Deadline is { } deadline && !state.IsOverdue && now >= state.StartedAt + deadline)

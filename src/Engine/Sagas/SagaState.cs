@@ -9,6 +9,8 @@ namespace GrainDb.Engine.Sagas;
 /// </summary>
 public sealed record SagaState
 {
+    private const string FailoverReason = "a forced failover may have lost the last rows of its log, whose calls were made; check its services, then resume it";
+
     private SagaState(SagaDefinition definition, SagaEvent.Started started)
     {
         Definition = definition;
@@ -54,6 +56,9 @@ public sealed record SagaState
 
     /// <summary>Who paused the saga and why; null if it is not paused.</summary>
     public string? PauseReason { get; private init; }
+
+    /// <summary>Whether a forced failover has paused the saga. It then shows as stuck, and not even its deadline moves it.</summary>
+    public bool IsHeld { get; private init; }
 
     /// <summary>Whether the deadline has passed.</summary>
     public bool IsOverdue { get; private init; }
@@ -111,7 +116,7 @@ public sealed record SagaState
     {
         if (End is { } end)
             return end;
-        if (StuckIn is not null)
+        if (StuckIn is not null || IsHeld)
             return IsBackward ? SagaStatus.StuckBackward : SagaStatus.StuckForward;
         if (IsBackward)
             return SagaStatus.Compensating;
@@ -150,6 +155,7 @@ public sealed record SagaState
             SagaEvent.CancelRequested cancel => TurnedBack(By("cancelled", cancel.Actor, cancel.Reason)),
             SagaEvent.DeadlinePassed => CanTurnBack ? (this with { IsOverdue = true }).TurnedBack("the deadline has passed") : this with { IsOverdue = true },
             SagaEvent.Stuck stuck => this with { StuckIn = stuck.Step, StuckReason = stuck.Reason },
+            SagaEvent.FailedOver => this with { IsHeld = true, IsPaused = true, PauseReason = FailoverReason },
             SagaEvent.Operator intervened => Apply(intervened),
             SagaEvent.Ended ended => this with { End = ended.Status },
             _ => throw new InvalidDataException($"{row.GetType().Name} cannot follow in the log of saga {Id}"),
@@ -186,7 +192,7 @@ public sealed record SagaState
     private SagaState Apply(SagaEvent.Operator row) => row.Action switch
     {
         SagaOperatorAction.Pause => this with { IsPaused = true, PauseReason = By("paused", row.Actor, row.Reason) },
-        SagaOperatorAction.Resume => this with { IsPaused = false, PauseReason = null },
+        SagaOperatorAction.Resume => this with { IsHeld = false, IsPaused = false, PauseReason = null },
         SagaOperatorAction.Retry => With(row.Step!, step => step with { Failed = 0, RetryAt = default, IsExhausted = false }).Unstuck(row.Step!),
         SagaOperatorAction.Skip => With(row.Step!, step => step with { Status = SagaStepStatus.Skipped, Output = row.Output, Reason = row.Reason }).Unstuck(row.Step!),
         SagaOperatorAction.MarkUndone => With(row.Step!, step => step with { Status = SagaStepStatus.Undone, Reason = row.Reason }).Unstuck(row.Step!),

@@ -17,7 +17,7 @@ internal sealed record RestorePlan(
     IReadOnlyList<BackupFile> Chain, Timestamp At, IReadOnlyList<(SavedKeyspace Saved, KeyspaceDescriptor Target)> Keyspaces, IReadOnlyList<KeyspaceMap> Replaced)
 {
     /// <summary>Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their logs (<see cref="RestoredSagas"/>).</summary>
-    public static bool NeedsHistory(KeyspaceDescriptor keyspace) => keyspace.Family == KeyspaceFamily.Strong && keyspace.Name != SystemKeyspaces.Sagas;
+    public static bool NeedsHistory(KeyspaceDescriptor keyspace) => keyspace.Family == KeyspaceFamily.Strong && !SystemKeyspaces.HasSagas(keyspace.Name);
 
     /// <exception cref="GrainDbException">The request does not fit the backup or the cluster.</exception>
     public static RestorePlan Of(RestoreRequest request, IReadOnlyList<BackupFile> chain, MetaSnapshot snapshot, string ownRegion)

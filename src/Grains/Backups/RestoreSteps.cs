@@ -31,7 +31,7 @@ internal sealed class RestoreSteps(
         foreach (var (saved, target) in plan.Keyspaces)
         {
             var map = await CreateAsync(run, target, saved.Part.Starts);
-            await FillAsync(run, map, saved, plan.At);
+            await FillAsync(run, map, saved, plan);
             filled.Add(map);
         }
 
@@ -106,15 +106,17 @@ internal sealed class RestoreSteps(
             : throw BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{target.Name}' was created or deleted meanwhile, or the job has ended");
     }
 
-    private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, Timestamp at)
+    private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
     {
+        var at = plan.At;
+
         // A chain has all versions since its full backup, which may be far more than the cluster ever held in memory.
         var floor = Timestamp.Later(saved.Part.HistoryFrom, at.Add(-map.Keyspace.Retention));
         var blocks = RestorePlan.NeedsHistory(map.Keyspace) ? saved.ReadBetween(floor, at) : saved.ReadBlocks();
-        if (map.Keyspace.Name == SystemKeyspaces.Sagas)
+        if (SystemKeyspaces.HasSagas(map.Keyspace.Name))
         {
             var sagas = new RestoredSagas(at, context.Clock.Now());
-            foreach (var block in saved.ReadBlocks())
+            foreach (var block in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas).SelectMany(pair => pair.Saved.ReadBlocks()))
             {
                 sagas.NoteDefinitions(block);
                 await run.ContinueAsync();

@@ -18,6 +18,19 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
     /// <inheritdoc cref="MetaCache.RefreshAsync"/>
     public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) => RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken);
 
+    /// <summary>The same, but in a region that is cut off from the meta range it returns the last known view.</summary>
+    public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RefreshAsync(cancellationToken);
+        }
+        catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.RegionUnreachable && meta.Current is { } last)
+        {
+            return last;
+        }
+    }
+
     /// <summary>Finds an active keyspace. This node's view may be older than the keyspace: then the meta range tells.</summary>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="GrainDbException">The meta range did not answer in time.</exception>

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
@@ -63,7 +65,29 @@ internal static class SystemKeyspaces
         [SagasKeyspace, OfService(Inventory), OfService(Payments), OfService(Shipments), OfService(Calls)];
 
     /// <summary>Whether this is a keyspace of the system that backups save. The others describe the cluster, and a restore leaves them as they are.</summary>
-    public static bool IsBackedUp(string name) => name is Sagas or Inventory or Payments or Shipments or Calls;
+    public static bool IsBackedUp(string name) => name is Inventory or Payments or Shipments or Calls || HasSagas(name) || name.StartsWith(Calls + ".", StringComparison.Ordinal);
+
+    /// <summary>Whether a keyspace has logs of sagas.</summary>
+    public static bool HasSagas(string name) => name == Sagas || name.StartsWith(Sagas + ".", StringComparison.Ordinal);
+
+    /// <summary>The keyspace with the logs of a further region's sagas. Region names allow more than keyspace names, so some get a hash.</summary>
+    public static string SagasOf(string region) => region.Length <= 32 && !region.Any(char.IsAsciiLetterUpper)
+        ? $"{Sagas}.{region}"
+        : $"{Sagas}.{string.Concat(region.Take(24).Select(char.ToLowerInvariant))}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(region)).AsSpan(0, 8))}";
+
+    /// <summary>The keyspace with the effect records of HTTP services for the sagas in a keyspace.</summary>
+    public static string CallsBeside(string sagas) => Calls + sagas[Sagas.Length..];
+
+    /// <summary>The keyspaces that a further region needs for its sagas. The logs come last, so no saga starts before its calls can be recorded.</summary>
+    public static IEnumerable<KeyspaceDescriptor> OfRegion(string region)
+    {
+        var (name, regions) = (SagasOf(region), new KeyspaceRegions { Home = region });
+        return
+        [
+            OfService(CallsBeside(name)) with { Regions = regions },
+            new() { Name = name, Partitioning = KeyspacePartitioning.Range, Partitions = 1, Retention = KeyspaceLimits.MinRetention, Regions = regions },
+        ];
+    }
 
     /// <summary>
     /// One range each: then every call of a service is a transaction in one range, in one round of replication, and calls that meet at a hot row do not conflict (ADR 0013).

@@ -99,7 +99,7 @@ internal sealed class ClusterView(
 
     public async Task<IReadOnlyList<RangeStatus>> GetRangesAsync(string? keyspace, bool unhealthyOnly, CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         if (keyspace is not null && snapshot.FindActive(keyspace) is null)
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         var ranges = snapshot.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace).OrderBy(range => range.Id.Value).ToList();
@@ -111,7 +111,7 @@ internal sealed class ClusterView(
 
     public async Task<RangeStatus> GetRangeAsync(RangeId range, CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
         var reports = await CollectReportsAsync(descriptor.AllReplicas.Select(replica => replica.Node).Distinct(), cancellationToken);
         return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), reports).WithAnchorRegions(snapshot);

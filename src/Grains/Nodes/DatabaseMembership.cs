@@ -30,6 +30,7 @@ internal sealed class DatabaseMembership(
     KeyspaceCatalog keyspaces,
     BackupJobs backups,
     BuiltInSagas sagas,
+    SagaHomes sagaHomes,
     LiveNodes live,
     NodeHints hints,
     TimeProvider time,
@@ -210,7 +211,7 @@ internal sealed class DatabaseMembership(
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);
 
-        foreach (var later in SystemKeyspaces.Later.Concat(BackupJobs.MissingDefaults(snapshot)))
+        foreach (var later in SystemKeyspaces.Later.Concat(BackupJobs.MissingDefaults(snapshot)).Concat(sagaHomes.Needed(snapshot)))
         {
             if (snapshot.FindKeyspace(later.Name) is null && !snapshot.IsBeingRestored(later.Name) && meta.Current is { Catalog.IsFresh: false })
                 await FinishKeyspaceAsync(new KeyspaceRow(later, KeyspaceState.Creating), cancellationToken);

@@ -2,6 +2,7 @@ using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Grains.Orders;
 
@@ -20,7 +21,7 @@ internal sealed class OrderShipment : IEffect
         _shipment = ShippingService.ShipmentKey(_order);
         _customer = input.Customer;
         _pieces = input.Lines?.Sum(line => Math.Clamp(line?.Quantity ?? 0, 0, OrderLimits.MaxQuantity)) ?? 0;
-        _problem = !SagaDefinition.IsName(input.Order, OrderLimits.MaxNameLength) ? $"'{input.Order}' is not an order name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
+        _problem = !SagaId.IsValid(input.Order) ? $"'{input.Order}' is not an order name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
             : OrderLine.FindProblem(input.Lines)
             ?? (_pieces > OrderLimits.MaxPiecesPerShipment ? $"the order has {_pieces} pieces; the carrier takes at most {OrderLimits.MaxPiecesPerShipment} in one shipment" : null);
         Rows = _problem is null ? [_shipment] : [];

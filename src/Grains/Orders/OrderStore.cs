@@ -4,6 +4,7 @@ using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Orders;
@@ -60,7 +61,7 @@ internal sealed class OrderStore(SystemTransactions transactions) : IOrderStore
 
     public async Task<OrderAnswer<Shipment>> FindShipmentAsync(string order, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (CheckName("order", order) is { } unnamed)
+        if (!SagaId.IsValid(order) && CheckName("order", order) is { } unnamed)
             return Failed<Shipment>(unnamed);
         var key = ShippingService.ShipmentKey(order);
         return await FindAsync(

@@ -10,11 +10,16 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>Saga definitions, stored as rows of <c>system.sagas</c>. They never change, so this node caches those that it has read.</summary>
+/// <summary>
+/// Saga definitions, stored as rows of <c>system.sagas</c>. They never change, so this node caches those that it has read. While their home is
+/// unreachable, it reads them from its region's reader. A definition that the reader lacks may still exist, so that stays a failure of the region.
+/// </summary>
 internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaServiceRegistry services, IEnumerable<SagaDefinition> builtIn)
 {
     /// <summary>Beyond this number the cache is cleared.</summary>
     private const int MaxKnown = 1_000;
+
+    private static readonly ReadConsistency FromReader = new(ReadLevel.Eventual, MaxStaleness: default, Seen: default, LocalOnly: false);
 
     private readonly ConcurrentDictionary<(string Name, int Version), SagaDefinition> _known = new();
 
@@ -40,7 +45,7 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
         var canonical = SagaDefinitionJson.Encode(definition);
         var stored = new StoredSagaDefinition(definition.Name, definition.Version, SagaDefinitionJson.HashOf(canonical), canonical);
         var write = SagaRows.Put(SagaKeys.Definition(definition.Name, definition.Version), canonical, ConditionKind.NotExists);
-        var result = await rows.WriteAsync([write], stamp, mayRepeatStamp: true, timeout);
+        var result = await rows.WriteAsync(SystemKeyspaces.Sagas, [write], stamp, mayRepeatStamp: true, timeout);
         if (result.Failure is null)
             return new SagaDefinitionAnswer { Definition = stored, IsNew = true, IsRepeated = result.IsRepeated };
         if (result.Failure.Code != ErrorCode.VersionMismatch)
@@ -80,12 +85,16 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
     public async Task<(Failure? Failure, SagaDefinition? Definition)> FindNewestAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var prefix = SagaKeys.Definitions(name);
-        var page = await keys.ScanAsync(
-            SystemKeyspaces.Sagas,
-            new ScanQuery(prefix, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, 1, Reverse: true, KeysOnly: true, ResumeKey: null),
-            default,
-            timeout,
-            cancellationToken);
+        var query = new ScanQuery(prefix, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, 1, Reverse: true, KeysOnly: true, ResumeKey: null);
+        var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, timeout, cancellationToken);
+        if (page.Failure is { Code: ErrorCode.RegionUnreachable })
+        {
+            var near = await keys.ScanAsync(SystemKeyspaces.Sagas, query, FromReader, timeout, cancellationToken);
+            var versions = _known.Keys.Where(known => known.Name == name).Select(known => known.Version).Concat(near.Items.Select(item => VersionOf(item.Key))).ToList();
+            if (versions.Count > 0)
+                return await FindAsync(name, versions.Max(), timeout, cancellationToken);
+        }
+
         if (page.Failure is { } failure)
             return (SagaRows.ToUnavailable(failure), null);
         var newest = page.Items.Count > 0 ? VersionOf(page.Items[0].Key) : builtIn.Where(own => own.Name == name).Max(own => (int?)own.Version);
@@ -97,7 +106,14 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
     /// <summary>Returns a definition as it is stored.</summary>
     public async Task<SagaDefinitionAnswer> ReadAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var read = await keys.ReadAsync(SystemKeyspaces.Sagas, SagaKeys.Definition(name, version), Timestamp.Zero, default, timeout, cancellationToken);
+        var key = SagaKeys.Definition(name, version);
+        var read = await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, default, timeout, cancellationToken);
+        if (read.Failure is { Code: ErrorCode.RegionUnreachable }
+            && await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, FromReader, timeout, cancellationToken) is { Failure: null, Found: true } near)
+        {
+            read = near;
+        }
+
         if (read.Failure is { } failure)
             return SagaDefinitionAnswer.Failed(SagaRows.ToUnavailable(failure));
         return read.Found

@@ -3,6 +3,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Hosting;
@@ -21,7 +22,8 @@ namespace GrainDb.Grains.Sagas;
 [GrainType(GrainTypes.Saga)]
 [Reentrant]
 [Immovable]
-internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCalls calls, IHostApplicationLifetime host, DatabaseTime time, ILogger<SagaGrain> logger) : Grain, ISagaGrain, IDisposable
+internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCalls calls, SagaHomes homes, IHostApplicationLifetime host, DatabaseTime time, ILogger<SagaGrain> logger)
+    : Grain, ISagaGrain, IDisposable
 {
     /// <summary>An activation with nothing to do for longer than this ends.</summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
@@ -42,6 +44,7 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
     private bool _isDriving;
     private bool _hasWork;
     private Failure? _unusable;
+    private Timestamp _failedOverAt;
 
     private string Id => this.GetPrimaryKeyString();
 
@@ -65,6 +68,8 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
 
     public async Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout)
     {
+        if (homes.WhyNotIn(SagaId.RegionOf(Id)) is { } homeless)
+            return SagaAnswer.Failed(homeless);
         var budget = new TimeBudget(time, timeout);
         var (failure, definition) = start.Version is { } version
             ? await definitions.FindAsync(start.Definition, version, timeout, CancellationToken.None)
@@ -185,6 +190,7 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
             while (_hasWork && !_stopping.IsCancellationRequested)
             {
                 _hasWork = false;
+                NoteFailover();
                 foreach (var effect in _driver.Next(Now))
                     await PerformAsync(effect);
             }
@@ -198,6 +204,14 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
         {
             _isDriving = false;
         }
+    }
+
+    private void NoteFailover()
+    {
+        if (homes.FailedOverAt(Id) is var at && at == _failedOverAt)
+            return;
+        _failedOverAt = at;
+        _driver.FailedOver(at.ToTime());
     }
 
     private async Task PerformAsync(SagaEffect effect)
@@ -249,7 +263,7 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
 
     private async Task AppendAsync(SagaEffect.Append append)
     {
-        var (outcome, failure) = await log.AppendAsync(append, LogTimeout);
+        var (outcome, failure) = await log.AppendAsync(append, LogTimeout, _failedOverAt);
         _driver.Appended(outcome, Now);
         if (outcome == SagaAppendOutcome.Unknown || (outcome == SagaAppendOutcome.Lost && append.From > 0)) // a repeated start is harmless
         {
@@ -261,7 +275,7 @@ internal sealed class SagaGrain(SagaLog log, SagaDefinitions definitions, SagaCa
             return;
         SagaInstruments.Appended(append);
         SagasLog.Appended(logger, Id, append.Rows.Count, SagaJson.NameOf(append.After.StatusAt(Now)));
-        if (append.After.StuckIn is { } stuck)
+        if ((append.After.IsHeld ? SagaIndexRow.StepOf(append.After)?.Step.Name : append.After.StuckIn) is { } stuck)
             SagasLog.Stuck(logger, Id, stuck, append.After.WhyHere(Now));
         NotifyWatchers();
     }

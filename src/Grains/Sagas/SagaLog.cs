@@ -1,5 +1,4 @@
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -14,11 +13,11 @@ namespace GrainDb.Grains.Sagas;
 internal sealed record SagaLogRead(Failure? Failure, SagaDefinition? Definition, IReadOnlyList<ReadOnlyMemory<byte>> Rows);
 
 /// <summary>
-/// The logs of sagas, as rows of <c>system.sagas</c>. One write appends a batch of rows and updates the saga's index row. Its condition is that the first
+/// The logs of sagas, as rows of their keyspaces. One write appends a batch of rows and updates the saga's index row. Its condition is that the first
 /// sequence number is free. Since each batch begins where the last one ended, this is a compare-and-set: if two batches begin at the same number, one of them
 /// is refused completely.
 /// </summary>
-internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinitions definitions, SagaServiceRegistry services)
+internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinitions definitions, SagaServiceRegistry services, SagaHomes homes)
 {
     public async Task<SagaLogRead> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -38,14 +37,14 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
     public async Task<(Failure? Failure, IReadOnlyList<ReadOnlyMemory<byte>> Rows, bool IsMore)> ReadRowsAsync(
         string id, int from, int limit, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var found = new List<ReadOnlyMemory<byte>>();
+        var (keyspace, found) = (homes.KeyspaceOf(id), new List<ReadOnlyMemory<byte>>());
         var query = new ScanQuery(SagaKeys.Row(id, from), ScanQuery.EndOfPrefix(SagaKeys.Log(id)), Timestamp.Zero, 0, Reverse: false, KeysOnly: false, ResumeKey: null);
         do
         {
             var page = await keys.ScanAsync(
-                SystemKeyspaces.Sagas, query with { Limit = Math.Min(limit - found.Count, KeyLimits.MaxScanLimit) }, default, timeout, cancellationToken);
+                keyspace, query with { Limit = Math.Min(limit - found.Count, KeyLimits.MaxScanLimit) }, default, timeout, cancellationToken);
             if (page.Failure is { } failure)
-                return (SagaRows.ToUnavailable(failure), [], false);
+                return (SagaRows.ToUnavailable(failure, keyspace), [], false);
             foreach (var item in page.Items)
             {
                 if (SagaKeys.SequenceOf(item.Key.Span) != from + found.Count)
@@ -60,7 +59,10 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
         return (null, found, query.ResumeKey is not null);
     }
 
-    public async Task<(SagaAppendOutcome Outcome, Failure? Failure)> AppendAsync(SagaEffect.Append append, TimeSpan timeout)
+    /// <param name="append">The rows.</param>
+    /// <param name="timeout">The time for all attempts.</param>
+    /// <param name="failedOverAt">The last forced failover before the log was read; zero for none.</param>
+    public async Task<(SagaAppendOutcome Outcome, Failure? Failure)> AppendAsync(SagaEffect.Append append, TimeSpan timeout, Timestamp failedOverAt)
     {
         var id = append.After.Id;
         var index = SagaIndexRow.Of(append.After);
@@ -73,7 +75,7 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
             writes.Add(SagaRows.Put(SagaKeys.Over(id, index.UpdatedAt), new SagaOver(id, index.Definition, index.Version).Encode(), ConditionKind.None));
         if (index.HasEnded && append.From > 0)
             writes.Add(new KeyWrite(SagaKeys.Index(id, hasEnded: false), WriteKind.Delete, default, "", WriteCondition.None, null));
-        var result = await rows.WriteAsync([.. writes], append.Stamp, mayRepeatStamp: false, timeout);
+        var result = await rows.WriteAsync(homes.KeyspaceOf(id), [.. writes], append.Stamp, mayRepeatStamp: false, timeout, failedOverAt);
         return result switch
         {
             { Failure: null, IsRepeated: true } => (SagaAppendOutcome.Repeated, null),
@@ -92,7 +94,7 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
     /// <returns><c>Failure</c> says why the answer is unknown, or that another request has used the key.</returns>
     public async Task<(Failure? Failure, bool IsRepeated)> FindRepeatedAsync(string id, IdempotencyStamp stamp, TimeSpan timeout)
     {
-        var result = await rows.WriteAsync([NeverApplied(id)], stamp, mayRepeatStamp: true, timeout);
+        var result = await rows.WriteAsync(homes.KeyspaceOf(id), [NeverApplied(id)], stamp, mayRepeatStamp: true, timeout);
         return result.Failure switch
         {
             null => (null, result.IsRepeated),

@@ -1,4 +1,5 @@
 using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -9,6 +10,8 @@ internal static class SagaParts
 {
     public static void AddSagas(this IServiceCollection services)
     {
+        services.AddSingleton<SagaHomes>();
+        services.AddSingleton<IGrainHomes>(provider => provider.GetRequiredService<SagaHomes>());
         services.AddSingleton<SagaRows>();
         services.AddSingleton<SagaServiceRegistry>();
         services.AddSingleton<SagaDefinitions>();

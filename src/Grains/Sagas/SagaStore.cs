@@ -13,7 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>The saga operations of this node. Reads use the saga's log, so they need no activation. Changes go through the saga's activation.</summary>
-internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaList list, MetaCache meta, IGrainFactory grains, DatabaseTime time, ILogger<SagaStore> logger) : ISagaStore
+internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaList list, SagaHomes homes, MetaCache meta, IGrainFactory grains, DatabaseTime time, ILogger<SagaStore> logger)
+    : ISagaStore
 {
     /// <summary>Pause before another attempt after the saga's node was lost.</summary>
     private static readonly TimeSpan LostNodePause = TimeSpan.FromMilliseconds(200);
@@ -23,17 +24,21 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
 
     public bool AllNodesKnowBothKeyForms => meta.Current?.AllNodesKnow(NodeRow.BothKeyForms) ?? false;
 
+    public string? OwnRegion => homes.OwnRegion;
+
     public async Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (WhyNot(start) is { } invalid)
+        if ((WhyNot(start) ?? homes.WhyNotIn(SagaId.RegionOf(start.Id))) is { } invalid)
             return SagaAnswer.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
         if (!SagaDefinition.IsReachable(start.Id) && (await ReadAsync(start.Id, timeout, cancellationToken)).Failure is { } absent)
             return SagaAnswer.Failed(absent.Code == ErrorCode.SagaNotFound ? Invalid($"a saga cannot have the id '{start.Id}', because no URL path can contain it") : absent);
         start = start with { TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null };
-        while (true)
+        for (var isFirst = true; ; isFirst = false)
         {
             var answer = await CallAsync(start.Id, (grain, left) => grain.StartAsync(start, left), budget.Left, cancellationToken);
+            if (!isFirst && answer.Failure is { Code: ErrorCode.RegionUnreachable } cutOff)
+                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {start.Id} may have started; {cutOff.Detail}"));
 
             // A lost node may or may not have started the saga. Starting it again is safe.
             if (answer.Failure is not { Code: ErrorCode.OutcomeUnknown } || !await budget.TryPauseAsync(LostNodePause, cancellationToken))
@@ -44,7 +49,7 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
     public async Task<SagaAnswer> FindAsync(string id, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, wait);
-        while (SagaDefinition.IsName(id, SagaLimits.MaxIdLength) && !budget.IsOver)
+        while (SagaId.IsValid(id) && !budget.IsOver)
         {
             // The activation knows first when the saga ends. Only if it does not answer, read the log.
             var waited = await WaitAsync(id, int.MaxValue, budget.Left, cancellationToken);
@@ -61,7 +66,7 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
     {
         if (WhyNot(command) is { } invalid)
             return SagaAnswer.Failed(invalid);
-        if (!SagaDefinition.IsName(id, SagaLimits.MaxIdLength))
+        if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
         return await CallAsync(id, (grain, left) => grain.ActAsync(command, idempotency, left), timeout, cancellationToken);
     }
@@ -72,7 +77,7 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
 
     public async Task<SagaHistory> HistoryAsync(string id, int from, int limit, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!SagaDefinition.IsName(id, SagaLimits.MaxIdLength))
+        if (!SagaId.IsValid(id))
             return SagaHistory.Failed(NotFound(id));
         var budget = new TimeBudget(time, wait);
         while (true)
@@ -116,8 +121,8 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
 
     private static Failure? WhyNot(SagaStart start)
     {
-        if (!SagaDefinition.IsName(start.Id, SagaLimits.MaxIdLength))
-            return Invalid($"a saga's id is 1 to {SagaLimits.MaxIdLength} of A-Z a-z 0-9 . _ -");
+        if (!SagaId.IsValid(start.Id))
+            return Invalid($"a saga's id is {SagaId.Rule}");
         if (!SagaDefinition.IsName(start.Definition, SagaLimits.MaxNameLength))
             return Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, "there is no definition of that name");
         return CheckDocument(start.Input, "the input", isRequired: true);
@@ -163,7 +168,7 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
 
     private async Task<SagaAnswer> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!SagaDefinition.IsName(id, SagaLimits.MaxIdLength))
+        if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
         try
         {
@@ -197,13 +202,17 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the saga's node did not answer"));
     }
 
-    /// <remarks>A rejected call also has an unknown outcome, because an earlier attempt may have had an effect.</remarks>
+    /// <remarks>A call that a node rejected also has an unknown outcome, because an earlier attempt may have had an effect.</remarks>
     private async Task<SagaAnswer> CallAsync(string id, Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, timeout);
         try
         {
             return await ask(grains.GetGrain<ISagaGrain>(id), budget.LeftForCallee).WaitAsync(budget.Left, time, cancellationToken);
+        }
+        catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
+        {
+            return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.RegionUnreachable, $"saga {id} runs in another region, and {exception.Message}"));
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

@@ -4,7 +4,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
@@ -16,11 +15,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Wakes live sagas that are overdue, for example after their node died. Each node supervises the ranges of <c>system.sagas</c> that it leads. So every live
+/// Wakes live sagas that are overdue, for example after their node died. Each node supervises the ranges of sagas that it leads. So every live
 /// saga has exactly one supervising node, without another election or more state. Waking a running saga is harmless.
 /// </summary>
 internal sealed class SagaSupervisor(
-    NodeOptions node, MetaCache meta, LocalRanges local, LiveNodes live, SagaDefinitions definitions, IGrainFactory grains, DatabaseTime time, ILogger<SagaSupervisor> logger) : BackgroundLoop
+    NodeOptions node, SagaHomes homes, LocalRanges local, LiveNodes live, SagaDefinitions definitions, IGrainFactory grains, DatabaseTime time, ILogger<SagaSupervisor> logger) : BackgroundLoop
 {
     /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -47,7 +46,7 @@ internal sealed class SagaSupervisor(
         meter.CreateObservableGauge("graindb.saga.live", () => _counts.Live, "{saga}", "Sagas that have not ended, in the ranges that this node leads.");
         meter.CreateObservableGauge("graindb.saga.stuck", () => _counts.Stuck, "{saga}", "Sagas that need a person to continue, in the ranges that this node leads.");
         meter.CreateObservableGauge("graindb.saga.overdue", () => Overdue, "{saga}", "Sagas that have not ended and are past their deadline, in the ranges that this node leads.");
-        var pause = new SupervisionPause(time, () => HasNodesChanged(LiveNames()) || Ranges().Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id)));
+        var pause = new SupervisionPause(time, () => HasNodesChanged(LiveNames()) || homes.Keyspaces.SelectMany(map => map.Ranges).Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id)));
         while (!stopping.IsCancellationRequested)
         {
             var began = time.GetTimestamp();
@@ -55,8 +54,6 @@ internal sealed class SagaSupervisor(
             await pause.WaitAsync(time.GetElapsedTime(began), stopping);
         }
     }
-
-    private IReadOnlyList<RangeDescriptor> Ranges() => meta.Current?.FindActive(SystemKeyspaces.Sagas)?.Ranges ?? [];
 
     private HashSet<string> LiveNames() => live.Names().ToHashSet(StringComparer.Ordinal);
 
@@ -69,14 +66,18 @@ internal sealed class SagaSupervisor(
         var isChanged = HasNodesChanged(nodes);
         var counts = new Counts(0, 0, 0);
         var led = new HashSet<RangeId>();
-        foreach (var range in Ranges())
+        foreach (var (keyspace, range) in homes.Keyspaces.SelectMany(map => map.Ranges, (map, range) => (map.Keyspace, range)))
         {
             if (local.Find(range.Id) is not { } leader)
+            {
+                WakeRange(range);
                 continue;
+            }
+
             led.Add(range.Id);
             try
             {
-                counts += await SuperviseAsync(leader, range, isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : Patience, stopping);
+                counts += await SuperviseAsync(leader, range, keyspace.FailedOverAt.ToTime(), isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : Patience, stopping);
             }
             catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
@@ -87,7 +88,15 @@ internal sealed class SagaSupervisor(
         (_counts, _lastNodes, _lastRanges) = (counts, nodes, led);
     }
 
-    private async Task<Counts> SuperviseAsync(RangeLeader leader, RangeDescriptor range, TimeSpan patience, CancellationToken stopping)
+    /// <summary>After a failover or the restart of a region, no request may come that makes a node lead the range. So its first live voter asks for that.</summary>
+    private void WakeRange(RangeDescriptor range)
+    {
+        if (live.HasFarNodes && range.Nodes.FirstOrDefault(name => live.Find(name) is not null) == node.Name && live.FindCutOff(range) is null)
+            grains.GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync().Ignore();
+    }
+
+    /// <summary>Also wakes the sagas that were under way at a forced failover, so that they are held and show as stuck.</summary>
+    private async Task<Counts> SuperviseAsync(RangeLeader leader, RangeDescriptor range, DateTimeOffset failedOverAt, TimeSpan patience, CancellationToken stopping)
     {
         var counts = new Counts(0, 0, 0);
         for (var i = 0; i < SagaKeys.Buckets; i++)
@@ -105,7 +114,9 @@ internal sealed class SagaSupervisor(
                 counts += new Counts(page.Items.Count, rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward), 0);
                 var overdue = time.GetUtcNow() - patience;
                 await Parallel.ForEachAsync(
-                    rows.Where(row => row.Due <= overdue), new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping }, async (row, _) => await WakeAsync(row.Id));
+                    rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
+                    new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
+                    async (row, _) => await WakeAsync(row.Id));
                 counts += new Counts(0, 0, await CountOverdueAsync(rows, stopping));
                 if (page.ResumeKey is not { } resume)
                     break;

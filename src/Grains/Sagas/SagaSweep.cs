@@ -3,9 +3,9 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Deletes sagas whose retention has ended, in the ranges of <c>system.sagas</c> that this node leads. It first deletes the effect records of their services
+/// Deletes sagas whose retention has ended, in the ranges of sagas that this node leads. It first deletes the effect records of their services
 /// and then the log. After a crash in between, the log is still there, and the next round repeats both.
 /// <para>
 /// Invariant: an effect record outlives every call that it must recognize. A call lasts at most for its step's timeout (<see cref="SagaLimits.MaxTimeout"/>),
@@ -25,7 +25,7 @@ namespace GrainDb.Grains.Sagas;
 /// </para>
 /// </summary>
 internal sealed class SagaSweep(
-    NodeOptions node, MetaCache meta, LocalRanges local, SagaDefinitions definitions, SagaServiceRegistry services, DatabaseTime time, ILogger<SagaSweep> logger) : BackgroundLoop
+    NodeOptions node, SagaHomes homes, LocalRanges local, SagaDefinitions definitions, SagaServiceRegistry services, DatabaseTime time, ILogger<SagaSweep> logger) : BackgroundLoop
 {
     private const int SagasPerPage = 50;
 
@@ -46,7 +46,7 @@ internal sealed class SagaSweep(
     /// <summary>Sweeps once through the ranges that this node leads.</summary>
     public async Task SweepAsync(DateTimeOffset now, TimeSpan retention, CancellationToken stopping)
     {
-        foreach (var range in meta.Current?.FindActive(SystemKeyspaces.Sagas)?.Ranges ?? [])
+        foreach (var range in homes.Keyspaces.SelectMany(map => map.Ranges))
         {
             if (local.Find(range.Id) is not { } leader)
                 continue;
@@ -97,7 +97,7 @@ internal sealed class SagaSweep(
             var (failure, definition) = await definitions.FindAsync(saga.Definition, saga.Version, ReadTimeout, stopping);
             if (definition is null)
             {
-                SagasLog.NotForgotten(logger, saga.Id, failure!.Detail);
+                Report(saga.Id, failure!);
                 return false;
             }
 
@@ -110,13 +110,20 @@ internal sealed class SagaSweep(
             {
                 if (await service!.ForgetAsync(some, cutoff, stopping) is { } failure)
                 {
-                    SagasLog.NotForgotten(logger, some[0].Saga, failure.Detail);
+                    Report(some[0].Saga, failure);
                     return false;
                 }
             }
         }
 
         return true;
+    }
+
+    /// <summary>An unreachable region is reported elsewhere, and would repeat here for every page of every round.</summary>
+    private void Report(string saga, Failure failure)
+    {
+        if (failure.Code != ErrorCode.RegionUnreachable)
+            SagasLog.NotForgotten(logger, saga, failure.Detail);
     }
 
     /// <summary>Deletes the log and the index row in one write, because the rest of a log would look like a different saga.</summary>

@@ -14,6 +14,9 @@ public interface ISagaStore
     /// </summary>
     bool AllNodesKnowBothKeyForms => false;
 
+    /// <summary>The region for ids that this node draws (<see cref="SagaId.In"/>); null if ids without a region are at home here, or no sagas are.</summary>
+    string? OwnRegion => null;
+
     /// <summary>
     /// Starts a saga, once for its id. Repeated, it returns the same saga (<see cref="SagaAnswer.IsRepeated"/>). With another definition or input it fails with
     /// <see cref="Errors.ErrorCode.IdempotencyMismatch"/>. Returns when the first row is durable. From then on the saga runs to its end without the caller.

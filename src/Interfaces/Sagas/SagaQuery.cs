@@ -17,6 +17,9 @@ public sealed record SagaQuery
     /// <summary>Only sagas at this step; null for all.</summary>
     public string? Step { get; init; }
 
+    /// <summary>Only sagas whose ids belong to this region; null for all. Such a list needs no other region.</summary>
+    public string? Region { get; init; }
+
     /// <summary>Only sagas that started before this; null for all.</summary>
     public DateTimeOffset? StartedBefore { get; init; }
 

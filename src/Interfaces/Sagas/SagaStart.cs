@@ -1,7 +1,7 @@
 namespace GrainDb.Interfaces.Sagas;
 
 /// <summary>A request to start a saga.</summary>
-/// <param name="Id">1 to 128 of <c>A-Z a-z 0-9 . _ -</c>, unique among the stored sagas.</param>
+/// <param name="Id">Unique among the stored sagas; see <see cref="SagaId"/>.</param>
 /// <param name="Definition">Name of its definition.</param>
 /// <param name="Version">Its version; null for the newest one now. The saga keeps this version to its end.</param>
 /// <param name="Input">The saga's input: any JSON as UTF-8, at most 64 KiB.</param>

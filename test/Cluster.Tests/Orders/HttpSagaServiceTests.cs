@@ -72,9 +72,9 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
             new SagaEvent.Ended(startedAt, SagaStatus.Completed)]; // so that nobody carries it on
         using var http = new Outside((_, _) => Task.FromResult(Answer(500, "")));
         var services = new SagaServiceRegistry([Service(http, isQuoted: isQuoted)]);
-        var log = new SagaLog(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Service<IKeyValueStore>(0), cluster.Nodes.Service<SagaDefinitions>(0), services);
+        var log = new SagaLog(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Service<IKeyValueStore>(0), cluster.Nodes.Service<SagaDefinitions>(0), services, cluster.Nodes.Service<SagaHomes>(0));
         var append = new SagaEffect.Append(0, [.. rows.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row))], SagaState.Of(definition, rows), null) { Scheduled = ["step"] };
-        Assert.Equal(SagaAppendOutcome.Appended, (await log.AppendAsync(append, GrainDbCluster.Timeout)).Outcome);
+        Assert.Equal(SagaAppendOutcome.Appended, (await log.AppendAsync(append, GrainDbCluster.Timeout, Timestamp.Zero)).Outcome);
 
         var call = Call(saga) with { StartedAt = startedAt };
         await Service(http, isQuoted: isQuoted).CallAsync(call, TestContext.Current.CancellationToken);
@@ -196,9 +196,9 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     private HttpSagaService Service(Outside http, int node = 0, bool isQuoted = false) =>
         new(Options with { QuotedKeys = isQuoted }, new HashSet<string> { "http://127.0.0.1:9" }, http.Invoker, Records(node), Forms(node), TimeProvider.System);
 
-    private HttpKeyForms Forms(int node) => new(cluster.Nodes.Service<IKeyValueStore>(node));
+    private HttpKeyForms Forms(int node) => new(cluster.Nodes.Service<IKeyValueStore>(node), cluster.Nodes.Service<SagaHomes>(node));
 
-    private HttpCallRecords Records(int node) => new(cluster.Nodes.Service<Participant>(node));
+    private HttpCallRecords Records(int node) => new(cluster.Nodes.Service<Participant>(node), cluster.Nodes.Service<SagaHomes>(node));
 
     private static HttpResponseMessage Answer(int status, string body) => new((HttpStatusCode)status) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
 

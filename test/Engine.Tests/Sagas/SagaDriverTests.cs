@@ -224,6 +224,35 @@ public sealed class SagaDriverTests
         Assert.IsType<SagaVerdict.Already>(Assert.Single(_verdicts));
     }
 
+    [Fact]
+    public void After_a_forced_failover_a_saga_is_held_until_a_person_resumes_it()
+    {
+        var driver = Started(out var call);
+        driver.Answered(call, new SagaCallResult(SagaCallStatus.Completed, default, "")); // it would end now
+        driver.FailedOver(Now.AddMilliseconds(100)); // by a clock that is ahead
+
+        var hold = Next<SagaEffect.Append>(Loaded(driver));
+        driver.Appended(SagaAppendOutcome.Appended, Now);
+
+        Assert.Equal(["failedOver", "stepCompleted"], hold.Rows.Select(NameOf));
+        Assert.Equal((SagaStatus.StuckForward, null), (SagaIndexRow.Of(hold.After).Status, SagaIndexRow.Of(hold.After).Due));
+        Assert.Contains("forced failover", hold.After.WhyHere(Now), StringComparison.Ordinal);
+        Assert.Null(Next<SagaEffect.Wait>(driver).Until);
+
+        driver.Propose(SagaProposal.Operator(SagaOperatorAction.Resume, null, "a", "checked", default, null, _verdicts.Add));
+        Assert.Equal(["operator", "pivotPassed", "ended"], Next<SagaEffect.Append>(driver).Rows.Select(NameOf));
+    }
+
+    [Fact]
+    public void A_saga_that_started_after_a_forced_failover_is_not_held()
+    {
+        Started(out _);
+        var driver = NewDriver();
+        driver.FailedOver(Now.AddSeconds(-1));
+
+        Next<SagaEffect.Call>(Loaded(driver));
+    }
+
     public static TheoryData<string> Unusable => [$"\"{new string('x', SagaLimits.MaxDocumentBytes)}\"", """{"a":["\ud800"]}""", """{"\udc00":1}""", $"{new string('[', 49)}{new string(']', 49)}"];
 
     [Theory]

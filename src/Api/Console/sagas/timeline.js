@@ -9,7 +9,7 @@ import { card, code, fullText, loaded, note, text, to } from '../base/widgets.js
 
 const PAGE_EVENTS = 100;
 const DOCUMENTS = ['input', 'output', 'payload'];
-const TONES = { stepCompleted: 'good', undoCompleted: 'good', attemptFailed: 'bad', stepRejected: 'bad', stuck: 'warn', deadlinePassed: 'warn' };
+const TONES = { stepCompleted: 'good', undoCompleted: 'good', attemptFailed: 'bad', stepRejected: 'bad', stuck: 'warn', deadlinePassed: 'warn', failedOver: 'warn' };
 
 /** Without `from` it shows the newest events. */
 export function timelineCard({ id, rows }, from) {

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
@@ -10,7 +9,7 @@ namespace GrainDb.Grains.Sagas.Http;
 /// So a step keeps the form with which it was scheduled, even if the setting changes. A row that is written together with the schedule means quotes. Steps
 /// without the row, such as all steps of earlier versions, send the bare key.
 /// </summary>
-internal sealed class HttpKeyForms(IKeyValueStore keys)
+internal sealed class HttpKeyForms(IKeyValueStore keys, SagaHomes homes)
 {
     private static readonly ReadOnlyMemory<byte> Quoted = "{\"idempotencyKey\":\"quoted\"}"u8.ToArray();
 
@@ -23,7 +22,7 @@ internal sealed class HttpKeyForms(IKeyValueStore keys)
     /// <returns><c>Failure</c> is null if the form is known.</returns>
     public async Task<(Failure? Failure, bool IsQuoted)> FindAsync(SagaCall call, CancellationToken cancellationToken)
     {
-        var read = await keys.ReadAsync(SystemKeyspaces.Sagas, SagaKeys.QuotedKey(call.Saga, call.StartedAt, call.Step), Timestamp.Zero, default, call.Timeout, cancellationToken);
+        var read = await keys.ReadAsync(homes.KeyspaceOf(call.Saga), SagaKeys.QuotedKey(call.Saga, call.StartedAt, call.Step), Timestamp.Zero, default, call.Timeout, cancellationToken);
         return (read.Failure, read.Found);
     }
 }

@@ -44,7 +44,8 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
     {
         var keys = new EffectKeys(keyspace, call.Saga, call.Step);
         string[] all = [keys.Do, keys.Undo, .. effect.Rows];
-        return RunAsync(keyspace, call, isOptimistic: !call.IsUndo, call.IsUndo ? all : effect.Needed, all, rows => EffectDecision.Of(keys, rows, call, effect), cancellationToken);
+        var first = call.IsUndo ? all : effect.Needed;
+        return RunAsync(keyspace, call, isOptimistic: !call.IsUndo, waitsForRegion: true, first, all, rows => EffectDecision.Of(keys, rows, call, effect), cancellationToken);
     }
 
     /// <summary>Records that a person settled a step.</summary>
@@ -88,15 +89,23 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
     public Task<SagaCallResult> DecideAsync(EffectKeys keys, SagaCall call, Func<KnownRows, EffectDecision> decide, CancellationToken cancellationToken)
     {
         string[] all = [keys.Do, keys.Undo];
-        return RunAsync(keys.Rows, call, isOptimistic: false, all, all, decide, cancellationToken);
+        return RunAsync(keys.Rows, call, isOptimistic: false, waitsForRegion: false, all, all, decide, cancellationToken);
     }
 
+    /// <remarks>A step waits for an unreachable region until its timeout, so that a short cut costs few of its attempts. The request of a person does not wait.</remarks>
     private async Task<SagaCallResult> RunAsync(
-        KeyspaceRows keyspace, SagaCall call, bool isOptimistic, IReadOnlyList<string> first, IReadOnlyList<string> all, Func<KnownRows, EffectDecision> decide, CancellationToken cancellationToken)
+        KeyspaceRows keyspace,
+        SagaCall call,
+        bool isOptimistic,
+        bool waitsForRegion,
+        IReadOnlyList<string> first,
+        IReadOnlyList<string> all,
+        Func<KnownRows, EffectDecision> decide,
+        CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, call.Timeout);
         var isUnknown = false;
-        var failed = 0;
+        var (failed, reason) = (0, $"{MaxRounds} attempts conflicted with other calls");
         var rows = isOptimistic ? _seldomChanged.Find(keyspace.Name, first) : null;
         var toRead = first;
         for (var round = 0; round < MaxRounds; round++)
@@ -133,12 +142,13 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
 
             // The effect records tell whether the transaction committed.
             rows = null;
+            reason = failure.Code == ErrorCode.RegionUnreachable ? failure.Detail : reason;
             toRead = decision is null ? toRead : all;
-            if (!await budget.TryPauseAsync(Pauses.After(++failed, Random.Shared.NextDouble()), cancellationToken))
+            if ((!waitsForRegion && failure.Code == ErrorCode.RegionUnreachable) || !await budget.TryPauseAsync(Pauses.After(++failed, Random.Shared.NextDouble()), cancellationToken))
                 return OutOfTime(isUnknown, failure.Detail);
         }
 
-        return OutOfTime(isUnknown, $"{MaxRounds} attempts conflicted with other calls");
+        return OutOfTime(isUnknown, reason);
     }
 
     private static EffectDecision Decide(Func<KnownRows, EffectDecision> decide, KnownRows rows)

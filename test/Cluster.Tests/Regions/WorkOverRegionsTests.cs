@@ -1,0 +1,261 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Http;
+using GrainDb.Interfaces.Keys;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace GrainDb.Cluster.Tests.Regions;
+
+/// <summary>Transactions and sagas in two regions of one node each. Keyspace <c>default</c> is at home in eu, and <c>west</c> in us.</summary>
+public sealed class WorkOverRegionsTests : IAsyncLifetime
+{
+    private const string Both = """{"writes":[{"put":{"keyspace":"default","key":"k","json":1}},{"put":{"keyspace":"west","key":"k","json":1}}]}""";
+    private const string Order = """{"customer":"c","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"}}""";
+
+    private readonly Watcher _watcher = new();
+    private GrainDbCluster _cluster = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private ClusterNode Eu => _cluster.Nodes[0];
+
+    private ClusterNode Us => _cluster.Nodes[1];
+
+    public async ValueTask InitializeAsync()
+    {
+        _cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit, ConfigureNode = Configure });
+        foreach (var node in _cluster.Nodes)
+            node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        await SendAsync(Us, "PUT /v1/keyspaces/west", 201, """{"partitioning":"range","splitKeys":["m"],"regions":{"home":"us"}}""");
+        await SendAsync(Eu, "PUT /v1/saga-definitions/trip/1", 201, """{"steps":[{"name":"book","service":"hotel","action":"book","compensation":"cancel","waitFor":"go"}]}""");
+        await SendAsync(Eu, "PUT /v1/saga-definitions/far/1", 201, """
+            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","input":{"lines":"$.input.lines"},
+                       "timeout":"1s","retry":{"forwardAttempts":1000,"longestPause":"1s"}}]}
+            """);
+        await SendAsync(Eu, "PUT /v1/inventory/apple", 201, """{"available":10,"price":"1.00"}""");
+        await SendAsync(Eu, "PUT /v1/payments/accounts/ada", 201, """{"balance":"10.00"}""");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        _watcher.Dispose();
+    }
+
+    [Fact]
+    public async Task Any_region_takes_them_and_a_region_that_is_cut_off_goes_on_with_its_own()
+    {
+        await TransactionsCrossRegionsAsync();
+        await SagasHaveHomesAsync();
+        var open = Text(await SendAsync(Us, "POST /v1/txn", 201, "{}"), "id");
+        await CutBetweenPrepareAndCommitAsync();
+
+        await AssertRefusedAsync(Eu, $"GET /v1/txn/{open}/kv/west/k");
+        Assert.Equal("outcome_unknown", Text(await SendAsync(Eu, $"POST /v1/txn/{open}/commit", 504), "code"));
+        await AssertRefusedAsync(Eu, "POST /v1/transact", Both.Replace("\"k\"", "\"other\"", StringComparison.Ordinal));
+        await SendAsync(Eu, "PUT /v1/kv/default/other", 201, "1");
+        await AssertRefusedAsync(Eu, "POST /v1/sagas", """{"id":"us:refused","definition":"trip"}""");
+        await AssertRefusedAsync(Eu, "GET /v1/sagas");
+        await CutOffRegionGoesOnAsync();
+        await SendAsync(Us, "POST /v1/sagas", 202, $$"""{"id":"us:far","definition":"far","input":{{Order}}}""");
+        await _cluster.UntilAsync(async () => (await SendAsync(Us, "GET /v1/sagas/us:far", 200)).GetProperty("steps")[0].TryGetProperty("reason", out _));
+
+        await _cluster.HealAsync();
+        Assert.Equal("completed", Text(await SendAsync(Eu, "GET /v1/sagas/us:far?wait=60s", 200), "status"));
+        var order = Text(await SendAsync(Us, "POST /v1/orders", 202, Order), "id");
+        Assert.StartsWith("us:", order, StringComparison.Ordinal);
+        Assert.Equal("completed", Text(await SendAsync(Eu, $"GET /v1/orders/{order}?wait=60s", 200), "status"));
+        await SendAsync(Us, $"GET /v1/shipments/{order}", 200);
+        await _cluster.UntilAsync(async () => (await Eu.Http.GetAsync("/v1/kv/default/locked", Token)).StatusCode == HttpStatusCode.NotFound);
+        await FailoverHoldsSagasAsync();
+    }
+
+    private async Task TransactionsCrossRegionsAsync()
+    {
+        var id = Text(await SendAsync(Us, "POST /v1/txn", 201, "{}"), "id");
+        await SendAsync(Eu, $"PUT /v1/txn/{id}/kv/west/a", 204, "1");
+        await SendAsync(Us, $"PUT /v1/txn/{id}/kv/default/k", 204, "1");
+        await SendAsync(Eu, $"POST /v1/txn/{id}/commit", 200);
+        Assert.Equal("committed", Text(await SendAsync(Eu, $"GET /v1/txn/{id}", 200), "status"));
+
+        // The round trips of docs/transactions.md. Calls to leaders on the own node are no grain calls.
+        const string West = """{"writes":[{"put":{"keyspace":"west","key":"a","json":1}},{"put":{"keyspace":"west","key":"z","json":1}}]}""";
+        await SendAsync(Us, "POST /v1/transact", 200, West);
+        await SendAsync(Eu, "POST /v1/transact", 200, West);
+        Assert.Empty(await CallsOfAsync(Us, West));
+        Assert.Equal(["PrepareAsync", "CommitAsync"], await CallsOfAsync(Eu, West));
+        Assert.Equal(["PrepareAsync"], await CallsOfAsync(Us, Both));
+        Assert.Equal(["PrepareAsync"], await CallsOfAsync(Eu, Both));
+    }
+
+    private async Task SagasHaveHomesAsync()
+    {
+        const string Named = """{"id":"us:one","definition":"trip"}""", Drawn = """{"definition":"trip"}""";
+        var first = await SendAsync(Eu, "POST /v1/sagas", 202, Named);
+        Assert.Equal(Text(first, "startedAt"), Text(await SendAsync(Us, "POST /v1/sagas", 202, Named), "startedAt"));
+        await CompleteAsync(Eu, "us:one");
+        Assert.StartsWith("us:", Text(await SendAsync(Us, "POST /v1/sagas", 202, Drawn), "id"), StringComparison.Ordinal);
+        Assert.DoesNotContain(":", Text(await SendAsync(Eu, "POST /v1/sagas", 202, Drawn), "id"), StringComparison.Ordinal);
+        foreach (var body in new[] { Drawn, """{"definition":"trip","region":"us"}""" })
+            Assert.Equal(Text(await SendAsync(Eu, "POST /v1/sagas", 202, body, "key"), "id"), Text(await SendAsync(Us, "POST /v1/sagas", 202, body, "key"), "id"));
+        Assert.Equal("region_not_found", Text(await SendAsync(Eu, "POST /v1/sagas", 404, """{"id":"mars:one","definition":"trip"}"""), "code"));
+        await SendAsync(Eu, "POST /v1/sagas", 400, """{"id":"one","region":"us","definition":"trip"}""");
+
+        foreach (var node in _cluster.Nodes)
+            Assert.Equal((5, 5, 3), (await CountAsync(node, "limit=100"), await CountAsync(node, "limit=1"), await CountAsync(node, "region=us")));
+
+        // Only the reader has this version: no node has used it.
+        await SendAsync(Eu, "PUT /v1/saga-definitions/trip/2", 201, """{"steps":[{"name":"stay","service":"hotel","action":"book","compensation":"cancel","waitFor":"go"}]}""");
+        var near = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true);
+        await _cluster.UntilAsync(async () =>
+            await _cluster.Keys(1).ReadAsync(SystemKeyspaces.Sagas, SagaKeys.Definition("trip", 2), default, near, Hanging.Limit, Token) is { Found: true, ServedBy.Region: "us" });
+    }
+
+    private async Task CutBetweenPrepareAndCommitAsync()
+    {
+        _watcher.AfterPrepare = () => _cluster.CutRegionAsync("us");
+        await AssertRefusedAsync(Us, "POST /v1/transact", Both.Replace("\"k\"", "\"locked\"", StringComparison.Ordinal));
+        await _cluster.CutRegionAsync("us");
+        await SendAsync(Us, "PUT /v1/kv/west/locked", 201, "2");
+        Assert.Contains("region us", Text(await AssertRefusedAsync(Eu, "PUT /v1/kv/default/locked", "2"), "detail"), StringComparison.Ordinal);
+
+        var map = _cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Default)!;
+        var undecided = default(JsonElement);
+        await _cluster.UntilAsync(async () =>
+            (await SendAsync(Eu, $"GET /v1/ranges/{map.Find(map.RoutingKeyOf("locked"u8.ToArray()).Span).Id}", 200)).TryGetProperty("undecided", out undecided));
+        Assert.Equal(("us", false), (Text(undecided[0], "anchorRegion"), undecided[0].GetProperty("anchorReachable").GetBoolean()));
+    }
+
+    private async Task CutOffRegionGoesOnAsync()
+    {
+        await _cluster.KillAsync(Us);
+        await _cluster.RestartAsync(Us);
+
+        var saga = await SendAsync(Us, "POST /v1/sagas", 202, """{"definition":"trip"}""");
+        Assert.Equal(2, saga.GetProperty("version").GetInt32());
+        await CompleteAsync(Us, Text(saga, "id"));
+        Assert.Equal(4, await CountAsync(Us, "region=us"));
+        foreach (var options in new[] { "{}", """{"readOnly":true}""" })
+        {
+            var id = Text(await SendAsync(Us, "POST /v1/txn", 201, options), "id");
+            Assert.Equal(2, (await SendAsync(Us, $"GET /v1/txn/{id}/kv/west/locked", 200)).GetInt32());
+            await SendAsync(Us, $"POST /v1/txn/{id}/commit", 200);
+        }
+
+        await SendAsync(Us, "POST /v1/transact", 200, """{"writes":[{"increment":{"keyspace":"west","key":"b","by":1}},{"increment":{"keyspace":"west","key":"y","by":1}}]}""");
+    }
+
+    /// <summary>Marks the keyspace as a forced failover does.</summary>
+    private async Task FailoverHoldsSagasAsync()
+    {
+        await SendAsync(Us, "POST /v1/sagas", 202, """{"id":"us:held","definition":"trip"}""");
+        var meta = _cluster.Service<MetaRequests>(0);
+        await _cluster.UntilAsync(async () =>
+        {
+            var snapshot = await meta.RefreshAsync(Token);
+            var keyspace = snapshot.FindActive(SystemKeyspaces.SagasOf("us"))!.Keyspace with { FailedOverAt = Timestamp.FromTime(DateTimeOffset.UtcNow.AddMilliseconds(250)) };
+            return await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(keyspace, KeyspaceState.Active)], Token);
+        });
+
+        await _cluster.UntilAsync(async () => Text(await SendAsync(Eu, "GET /v1/sagas/us:held", 200), "status") == "stuckForward");
+        Assert.Contains("forced failover", Text(await SendAsync(Eu, "POST /v1/sagas/us:held/signals/go", 200, "1"), "reason"), StringComparison.Ordinal);
+        Assert.DoesNotContain("us:held/stay/do", _watcher.Posts);
+        await SendAsync(Eu, "POST /v1/sagas/us:held/resume", 200, """{"reason":"checked"}""");
+        await CompleteAsync(Eu, "us:held");
+    }
+
+    private async Task CompleteAsync(ClusterNode node, string saga)
+    {
+        await SendAsync(node, $"POST /v1/sagas/{saga}/signals/go", 200, "1");
+        Assert.Equal("completed", Text(await SendAsync(node, $"GET /v1/sagas/{saga}?wait=60s", 200), "status"));
+        Assert.Contains(_watcher.Posts, key => key.StartsWith($"{saga}/", StringComparison.Ordinal));
+    }
+
+    private async Task<string[]> CallsOfAsync(ClusterNode node, string transaction)
+    {
+        _watcher.Calls.Clear();
+        await SendAsync(node, "POST /v1/transact", 200, transaction);
+        return [.. _watcher.Calls];
+    }
+
+    private static async Task<int> CountAsync(ClusterNode node, string query)
+    {
+        var (count, cursor) = (0, "");
+        while (true)
+        {
+            var page = await SendAsync(node, $"GET /v1/sagas?{query}{cursor}", 200);
+            count += page.GetProperty("items").GetArrayLength();
+            if (!page.TryGetProperty("cursor", out var next) || next.GetString() is not { } more)
+                return count;
+            cursor = $"&cursor={more}";
+        }
+    }
+
+    private static async Task<JsonElement> AssertRefusedAsync(ClusterNode node, string request, string? body = null)
+    {
+        var problem = await SendAsync(node, request, 503, body);
+        Assert.Equal("region_unreachable", Text(problem, "code"));
+        return problem;
+    }
+
+    private static async Task<JsonElement> SendAsync(ClusterNode node, string request, int status, string? body = null, string? key = null)
+    {
+        using var message = new HttpRequestMessage(new HttpMethod(request.Split(' ')[0]), request.Split(' ')[1]);
+        message.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+        if (key is not null)
+            message.Headers.Add("Idempotency-Key", key);
+        using var answer = await node.Http.SendAsync(message, Token);
+        var text = await answer.Content.ReadAsStringAsync(Token);
+        Assert.True((int)answer.StatusCode == status, $"{request} on {node}: {(int)answer.StatusCode} {text}");
+        return text.Length == 0 ? default : JsonElement.Parse(text);
+    }
+
+    private static string Text(JsonElement document, string member) => document.GetProperty(member).GetString()!;
+
+    private void Configure(ISiloBuilder silo)
+    {
+        var hotel = new HttpServiceOptions("hotel", new Uri("http://127.0.0.1:9"), new Dictionary<string, string?> { ["book"] = "cancel" });
+        silo.Services.AddSingleton<IIncomingGrainCallFilter>(_watcher).AddSingleton<HttpCallRecords>().AddSingleton<HttpKeyForms>();
+        silo.Services.AddSingleton<ISagaService>(provider => ActivatorUtilities.CreateInstance<HttpSagaService>(
+            provider, hotel, new HashSet<string> { "http://127.0.0.1:9" }, new HttpMessageInvoker(_watcher, disposeHandler: false)));
+    }
+
+    /// <summary>Notes the grain calls of commits, and answers the calls of the HTTP service in memory.</summary>
+    private sealed class Watcher : HttpMessageHandler, IIncomingGrainCallFilter
+    {
+        private Func<Task>? _afterPrepare;
+
+        public ConcurrentQueue<string> Calls { get; } = new();
+
+        /// <summary>The idempotency keys that the service got.</summary>
+        public ConcurrentQueue<string> Posts { get; } = new();
+
+        /// <summary>Runs once, before a range's answer to a prepare leaves its node.</summary>
+        public Func<Task>? AfterPrepare
+        {
+            get => _afterPrepare;
+            set => _afterPrepare = value;
+        }
+
+        public async Task Invoke(IIncomingGrainCallContext context)
+        {
+            if (context.MethodName is "PrepareAsync" or "CommitAsync" or "TransactAsync")
+                Calls.Enqueue(context.MethodName);
+            await context.Invoke();
+            if (context.MethodName == "PrepareAsync" && Interlocked.Exchange(ref _afterPrepare, null) is { } after)
+                await after();
+        }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Posts.Enqueue(request.Headers.GetValues("Idempotency-Key").Single());
+            return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("{}", Encoding.UTF8, "application/json") });
+        }
+    }
+}
