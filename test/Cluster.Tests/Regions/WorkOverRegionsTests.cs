@@ -86,8 +86,6 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
 
         // The round trips of docs/transactions.md. Calls to leaders on the own node are no grain calls.
         const string West = """{"writes":[{"put":{"keyspace":"west","key":"a","json":1}},{"put":{"keyspace":"west","key":"z","json":1}}]}""";
-        await SendAsync(Us, "POST /v1/transact", 200, West);
-        await SendAsync(Eu, "POST /v1/transact", 200, West);
         Assert.Empty(await CallsOfAsync(Us, West));
         Assert.Equal(["PrepareAsync", "CommitAsync"], await CallsOfAsync(Eu, West));
         Assert.Equal(["PrepareAsync"], await CallsOfAsync(Us, Both));
@@ -179,6 +177,9 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
 
     private async Task<string[]> CallsOfAsync(ClusterNode node, string transaction)
     {
+        // A read waits for the intents of earlier transactions, which would cost another attempt. It also finds the leader.
+        foreach (var key in (string[])["default/k", "west/a", "west/k", "west/z"])
+            (await node.Http.GetAsync($"/v1/kv/{key}", Token)).Dispose();
         _watcher.Calls.Clear();
         await SendAsync(node, "POST /v1/transact", 200, transaction);
         return [.. _watcher.Calls];
