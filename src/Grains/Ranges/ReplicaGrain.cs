@@ -25,7 +25,7 @@ namespace GrainDb.Grains.Ranges;
 [Reentrant]
 [KeepAlive]
 [Immovable]
-internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorCalls calls, MetaCache meta) : Grain, IReplicaGrain
+internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorCalls calls, MetaCache meta, LiveNodes live) : Grain, IReplicaGrain
 {
     private RangeId _range;
 
@@ -86,6 +86,10 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
             return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has no usable replica of range {_range}"));
         if (meta.Find(_range) is not { } descriptor)
             return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know range {_range} yet"));
+
+        // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no leader can serve them.
+        if (live.FindCutOff(descriptor) is not null && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied))
+            await Task.Run(acceptor.Load);
         var keyspace = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace;
         var partitioning = keyspace?.Partitioning ?? KeyspacePartitioning.Range;
         return (new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region) { IsImported = keyspace is { RestoredTo.IsZero: false } }, null);
