@@ -4,9 +4,12 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -19,6 +22,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
     private const string Order = """{"customer":"c","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"}}""";
 
     private readonly Watcher _watcher = new();
+    private readonly TestDirectory _backups = new();
     private GrainDbCluster _cluster = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -29,9 +33,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit, ConfigureNode = Configure });
-        foreach (var node in _cluster.Nodes)
-            node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        await StartAsync();
         await SendAsync(Us, "PUT /v1/keyspaces/west", 201, """{"partitioning":"range","splitKeys":["m"],"regions":{"home":"us"}}""");
         await SendAsync(Eu, "PUT /v1/saga-definitions/trip/1", 201, """{"steps":[{"name":"book","service":"hotel","action":"book","compensation":"cancel","waitFor":"go"}]}""");
         await SendAsync(Eu, "PUT /v1/saga-definitions/far/1", 201, """
@@ -46,6 +48,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
     {
         await _cluster.DisposeAsync();
         _watcher.Dispose();
+        _backups.Dispose();
     }
 
     [Fact]
@@ -74,6 +77,39 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         await SendAsync(Us, $"GET /v1/shipments/{order}", 200);
         await _cluster.UntilAsync(async () => (await Eu.Http.GetAsync("/v1/kv/default/locked", Token)).StatusCode == HttpStatusCode.NotFound);
         await FailoverHoldsSagasAsync();
+    }
+
+    [LongFact]
+    public async Task A_backup_has_the_sagas_of_every_region()
+    {
+        await SendAsync(Us, "POST /v1/sagas", 202, """{"id":"us:saved","definition":"trip"}""");
+        await RunJobAsync(backups => backups.BeginBackupAsync(new BackupRequest("all"), null, Token));
+        await _cluster.DisposeAsync();
+        await StartAsync();
+
+        await RunJobAsync(backups => backups.BeginRestoreAsync(new RestoreRequest("all"), null, Token));
+
+        await _cluster.Service<MetaRequests>(1).RefreshAsync(Token);
+        Assert.Contains("restored", Text(await SendAsync(Eu, "GET /v1/sagas/us:saved", 200), "reason"), StringComparison.Ordinal);
+        await SendAsync(Eu, "POST /v1/sagas/us:saved/resume", 200, "{}");
+        await CompleteAsync(Us, "us:saved");
+    }
+
+    private async Task StartAsync()
+    {
+        _cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit, ConfigureNode = Configure });
+        foreach (var node in _cluster.Nodes)
+            node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+    }
+
+    private async Task RunJobAsync(Func<IBackups, Task<BegunJob>> begin)
+    {
+        await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<SagaHomes>(0).Keyspaces.Count == 2));
+        _cluster.Service<NodeOptions>(0).BackupDirectory = _backups.Path;
+        var backups = _cluster.Service<IBackups>(0);
+        var job = (await begin(backups)).Job;
+        await _cluster.UntilAsync(async () => (job = (await backups.GetJobAsync(job.Id, Token))!).State != BackupJobState.Running);
+        Assert.Null(job.Error);
     }
 
     private async Task TransactionsCrossRegionsAsync()
@@ -110,9 +146,10 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
 
         // Only the reader has this version: no node has used it.
         await SendAsync(Eu, "PUT /v1/saga-definitions/trip/2", 201, """{"steps":[{"name":"stay","service":"hotel","action":"book","compensation":"cancel","waitFor":"go"}]}""");
-        var near = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true);
-        await _cluster.UntilAsync(async () =>
-            await _cluster.Keys(1).ReadAsync(SystemKeyspaces.Sagas, SagaKeys.Definition("trip", 2), default, near, Hanging.Limit, Token) is { Found: true, ServedBy.Region: "us" });
+        var key = SagaKeys.Definition("trip", 2);
+        var version = (await _cluster.Keys(0).ReadAsync(SystemKeyspaces.Sagas, key, default, default, Hanging.Limit, Token)).Version;
+        await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<MetaCache>(1).Current!.FindActive(SystemKeyspaces.Sagas)!.Find(key).ReaderOn(Us.Name) is { } reader
+            && _cluster.Service<ReplicaHost>(1).Hints.Find(reader.Id)?.Closed >= version));
     }
 
     private async Task CutBetweenPrepareAndCommitAsync()
