@@ -46,7 +46,8 @@ internal sealed class SagaSupervisor(
         meter.CreateObservableGauge("graindb.saga.live", () => _counts.Live, "{saga}", "Sagas that have not ended, in the ranges that this node leads.");
         meter.CreateObservableGauge("graindb.saga.stuck", () => _counts.Stuck, "{saga}", "Sagas that need a person to continue, in the ranges that this node leads.");
         meter.CreateObservableGauge("graindb.saga.overdue", () => Overdue, "{saga}", "Sagas that have not ended and are past their deadline, in the ranges that this node leads.");
-        var pause = new SupervisionPause(time, () => HasNodesChanged(LiveNames()) || homes.Keyspaces.SelectMany(map => map.Ranges).Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id)));
+        var pause = new SupervisionPause(
+            time, () => HasNodesChanged(LiveNames()) || homes.Keyspaces.SelectMany(map => map.Ranges).Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id)));
         while (!stopping.IsCancellationRequested)
         {
             var began = time.GetTimestamp();
