@@ -3,8 +3,9 @@ import { accessCases } from './cases/access.js';
 import { clusterCases } from './cases/cluster.js';
 import { keyCases } from './cases/keys.js';
 import { logicCases } from './cases/logic.js';
+import { regionCases } from './cases/regions.js';
 import { sagaCases } from './cases/sagas.js';
-import { start, stop } from './support/scenario.js';
+import { start, startRegions, stop } from './support/scenario.js';
 
 describe('without a browser', logicCases);
 describe('in Chromium', () => {
@@ -14,4 +15,9 @@ describe('in Chromium', () => {
     keyCases();
     sagaCases();
     clusterCases(); // last, because it kills the nodes
+});
+describe('with regions', () => {
+    before(startRegions);
+    after(stop);
+    regionCases();
 });

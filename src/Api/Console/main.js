@@ -8,6 +8,7 @@ import { overviewPage } from './cluster/overview.js';
 import { rangesPage } from './cluster/ranges.js';
 import { ringPage } from './cluster/ring.js';
 import { keysPage } from './keys/keys.js';
+import { regionsPage } from './regions/regions.js';
 import { sagasPage } from './sagas/sagas.js';
 
 const PAGES = [
@@ -16,6 +17,7 @@ const PAGES = [
     { name: 'ranges', title: 'Ranges', view: rangesPage },
     { name: 'keys', title: 'Keys', view: keysPage, admitsScopes: true },
     { name: 'sagas', title: 'Sagas', view: sagasPage },
+    { name: 'regions', title: 'Regions', view: regionsPage },
 ];
 
 const header = document.querySelector('#top');

@@ -3,7 +3,7 @@ import { cluster, scenario } from '../support/scenario.js';
 
 const PLACES = [
     ['overview'], ['ring', { key: 'x' }], ['ranges'], ['ranges', { id: 7 }], ['keys', { keyspace: 'shop', key: 'prices/apple' }], ['keys', { keyspace: 'carts', key: 'ada' }],
-    ['sagas'], ['sagas', { id: 'trip-4711' }], ['sagas', { id: 'trip-4712' }],
+    ['sagas'], ['sagas', { id: 'trip-4711' }], ['sagas', { id: 'trip-4712' }], ['regions'],
 ];
 const READING = ['Locate', 'Open', 'Filter', 'Open key', 'Search by prefix', 'Download'];
 const WRITING = [...READING, 'Edit', 'Delete', 'Keep this one', 'Edit and keep', 'Cancel and undo', 'Send signal'];

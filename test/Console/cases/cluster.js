@@ -17,6 +17,11 @@ export function clusterCases() {
         await tab.sees('stock/', 'Details');
     });
 
+    scenario('one region needs no table', { role: 'admin' }, async tab => {
+        await tab.link('Regions').click();
+        await tab.sees('The region local has 3 nodes', 'This database has one region');
+    });
+
     scenario('the ring finds the leader of a key; it is handed over; an update keeps what is typed', { role: 'operator' }, async tab => {
         await cluster.read('default', 'x');
         const { range, leader, replicas } = await locate('default', 'x');

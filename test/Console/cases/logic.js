@@ -36,6 +36,27 @@ export function logicCases() {
         for (const name of Object.keys(good)) assert.deepEqual([{}, { error: {} }].map(source => verdictOf({ ...good, [name]: source }).tone), ['plain', 'bad']);
     });
 
+    test('a reader is no voter', () => {
+        const replicas = [{ node: 'eu1', state: 'unreachable' }, { node: 'us1', state: 'member', role: 'reader' }, { node: 'ap1', state: 'member', role: 'reader' }];
+        assert.equal(healthOf({ replicas }), 'unavailable');
+    });
+
+    test('the verdict names silent regions, late readers and transactions that wait', () => {
+        const region = (name, reachable, lagMs) => ({ name, reachable, isOwn: name === 'eu', readers: lagMs === undefined ? [] : [{ from: 'ap', lagMs }] });
+        const waiting = { health: 'healthy', undecided: [{ id: 'a', anchorReachable: false }, { id: 'b', anchorReachable: true }] };
+        const sentence = (regions, more) => verdictOf({
+            nodes: { value: regions.map(({ name, reachable }) => ({ name: `${name}1`, region: name, live: reachable })) },
+            ranges: { value: [] }, stuck: { value: { items: [] } }, requests: { value: { total: {} } }, regions: { value: regions }, ...more,
+        }).sentence;
+        assert.match(sentence([region('eu', true, 900), region('ap', true)]), /^2 nodes are up in 2 regions/);
+        assert.equal(sentence([region('eu', true, 60_000), region('ap', true)]), 'Region eu is 60\u00a0s behind ap.');
+        assert.equal(sentence([region('eu', true, null), region('ap', true)]), 'Some readers of ap in eu report no state.');
+        assert.equal(
+            sentence([region('eu', true, 60_000), region('us', true), region('ap', false)], { ranges: { value: [waiting, waiting] } }),
+            'Region ap does not answer and 1 transaction waits for a region.');
+        assert.equal(sentence([region('eu', true), region('ap', false)], { nodes: { error: {} } }), 'Region eu reaches no other region.');
+    });
+
     test('p99 and errors cover only their window, and begin anew after a restart', () => {
         const reading = codes => Object.entries(codes)
             .flatMap(([code, counts]) => ['0.1', '1', '+Inf'].map((le, index) => `${METRIC}_bucket{code="${code}",operation="get",le="${le}"} ${counts[index]}`)).join('\n');

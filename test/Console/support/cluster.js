@@ -1,5 +1,5 @@
 // Processes of graindb on loopback that require API keys, and the HTTP service that their sagas call.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -54,12 +54,34 @@ export class Cluster {
     refusals = new Map();
     #data = mkdtempSync(join(tmpdir(), 'graindb-console-'));
     #service;
+    #firstNode = FIRST_NODES[0];
 
     get url() {
-        return this.nodes.node1.url;
+        return this.nodes[this.#firstNode].url;
     }
 
+    /** Three nodes of one region, which find each other through a directory. */
     async start() {
+        await this.#prepare();
+        await Promise.all(FIRST_NODES.map(name => this.startNode(name)));
+        const keyFile = () => FIRST_NODES.map(name => join(this.#data, name, 'admin.key')).find(existsSync);
+        await until(keyFile);
+        this.admin = readFileSync(keyFile(), 'utf8').trim();
+    }
+
+    /** One node for each region, with the cluster's own membership. The node of eu is eu1. */
+    async startRegions(regions) {
+        await this.#prepare();
+        execFileSync(process.env.GRAINDB_PROGRAM, ['init', '--data', this.#data], { stdio: 'ignore' });
+        this.admin = readFileSync(join(this.#data, 'admin.key'), 'utf8').trim();
+        this.#firstNode = `${regions[0]}1`;
+        const firstPort = await takePort();
+        const start = (region, clusterPort, ...more) => this.#launch(`${region}1`, ['--auth', 'keys', '--region', region, '--cluster-port', clusterPort, ...more]);
+        await start(regions[0], firstPort);
+        for (const region of regions.slice(1)) await start(region, await takePort(), '--join', `127.0.0.1:${firstPort}`, '--token-file', join(this.#data, 'join.token'));
+    }
+
+    async #prepare() {
         mkdirSync(ARTIFACTS, { recursive: true });
         process.on('exit', () => Object.values(this.nodes).forEach(node => node.process.kill('SIGKILL')));
         this.#service = await listen(async (request, response) => {
@@ -67,19 +89,23 @@ export class Cluster {
             const [status, detail] = this.refusals.get(`${saga}/${step}/${action}`) ?? [200];
             response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(detail ? { detail } : { booking: `${step}-17` }));
         });
-        await Promise.all(FIRST_NODES.map(name => this.startNode(name)));
-        const keyFile = () => FIRST_NODES.map(name => join(this.#data, name, 'admin.key')).find(existsSync);
-        await until(keyFile);
-        this.admin = readFileSync(keyFile(), 'utf8').trim();
     }
 
-    async startNode(name, { requiresKeys = true } = {}) {
+    startNode(name, { requiresKeys = true } = {}) {
+        return this.#launch(name, ['--membership', `file:${this.#data}/cluster`, '--bootstrap', FIRST_NODES.join(), ...requiresKeys ? ['--auth', 'keys'] : []]);
+    }
+
+    restart(name) {
+        return this.#launch(name, this.nodes[name].options);
+    }
+
+    async #launch(name, options) {
         const url = `http://127.0.0.1:${await takePort()}`;
         const service = `http://127.0.0.1:${this.#service.address().port}`;
         const log = join(ARTIFACTS, `${name}.log`);
         const child = spawn(process.env.GRAINDB_PROGRAM, [
             '--node', name, '--http', url, '--silo-port', await takePort(), '--gateway-port', await takePort(), '--advertise', '127.0.0.1',
-            '--data', this.#data, '--membership', `file:${this.#data}/cluster`, '--bootstrap', FIRST_NODES.join(), ...requiresKeys ? ['--auth', 'keys'] : [],
+            '--data', this.#data, ...options,
         ], {
             stdio: ['ignore', 'pipe', openSync(log, 'w')],
             env: {
@@ -91,7 +117,7 @@ export class Cluster {
             },
         });
         const exit = once(child, 'exit');
-        this.nodes[name] = { url, process: child, exit };
+        this.nodes[name] = { url, process: child, exit, options };
         await Promise.race([
             once(child.stdout, 'data', { signal: AbortSignal.timeout(LIMIT_MILLISECONDS) }),
             exit.then(([code]) => Promise.reject(new Error(`${name} ended with ${code}; see ${log}`))),
@@ -105,7 +131,7 @@ export class Cluster {
 
     async stop() {
         await Promise.all(Object.keys(this.nodes).map(name => this.kill(name)));
-        this.#service.close();
+        this.#service?.close();
         rmSync(this.#data, { recursive: true });
     }
 

@@ -28,6 +28,31 @@ export async function loadSample(cluster) {
     await startTrip(cluster, 'trip-4712', 'waiting');
 }
 
+/** Keyspaces at home in eu, us and ap. Returns when the catalog can outlive each region, and all readers follow. */
+export async function loadRegionSample(cluster) {
+    await until(async () => (await cluster.call('GET', '/v1/regions')).regions.every(region => region.reachable && region.canFailOver));
+    for (const [name, home, readers] of [['shop', 'eu', ['us', 'ap']], ['tickets', 'us', ['eu']], ['rides', 'ap', ['us']], ['receipts', 'ap', []]]) {
+        await cluster.call('PUT', `/v1/keyspaces/${name}`, { partitions: 1, regions: { home, readers } });
+        await cluster.put(name, 'first', '1');
+    }
+    await until(async () => (await cluster.call('GET', '/v1/regions')).regions.every(region => region.readers.every(lag => lag.upTo)));
+    await until(async () => (await cluster.call('GET', '/v1/operations')).operations.every(operation => operation.state !== 'running'));
+}
+
+/** ap acknowledges a write that its reader in us cannot have, and dies. */
+export async function loseRegion(cluster, key, value) {
+    const reaches = async (from, name) => {
+        const response = await fetch(`${cluster.nodes[from].url}/v1/regions`, { headers: { Authorization: `Bearer ${cluster.admin}` } });
+        return (await response.json()).regions.find(region => region.name === name).reachable;
+    };
+    cluster.nodes.us1.process.kill('SIGSTOP');
+    await until(async () => !await reaches('ap1', 'us'));
+    await cluster.put('rides', key, value);
+    await cluster.kill('ap1');
+    cluster.nodes.us1.process.kill('SIGCONT');
+    await until(async () => await reaches('eu1', 'us') && (await cluster.fetch('GET', '/v1/nodes')).ok);
+}
+
 /** Returns when the saga has the status: waiting, stuckForward or stuckBackward. */
 export async function startTrip(cluster, id, status, reason = 'the hotel does not know this booking') {
     if (status === 'stuckForward') cluster.refusals.set(`${id}/hotel/reserve`, [400, reason]);

@@ -4,14 +4,22 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { launch, Tab } from './browser.js';
 import { ARTIFACTS, Cluster } from './cluster.js';
-import { loadSample } from './sample.js';
+import { loadRegionSample, loadSample } from './sample.js';
 
-export const cluster = new Cluster();
+export let cluster;
 export let browser;
 
 export async function start() {
+    cluster = new Cluster();
     await cluster.start();
     await loadSample(cluster);
+    browser = await launch();
+}
+
+export async function startRegions() {
+    cluster = new Cluster();
+    await cluster.startRegions(['eu', 'us', 'ap']);
+    await loadRegionSample(cluster);
     browser = await launch();
 }
 

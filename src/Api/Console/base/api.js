@@ -51,7 +51,7 @@ export async function get(url, verbatim) {
 }
 
 /** Sends an object, JSON text, or no body. */
-export async function send(method, url, content) {
+export async function send(method, url, content, seconds) {
     const body = typeof content === 'string' ? content : JSON.stringify(content);
-    return (await request(method, url, body ? { body, headers: { 'Content-Type': 'application/json' } } : {})).json();
+    return (await request(method, url, { seconds, ...body && { body, headers: { 'Content-Type': 'application/json' } } })).json();
 }

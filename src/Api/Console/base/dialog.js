@@ -19,10 +19,10 @@ export function announce(message) {
     noticeTimer = setTimeout(() => notice.replaceChildren(), NOTICE_MILLISECONDS);
 }
 
-/** `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. */
-export function ask({ title, explanation, fields, verb, run, done }) {
+/** `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. `next` gets its result, and may ask again. */
+export function ask({ title, explanation, fields, verb, isDangerous, run, next, done }) {
     const failure = h('div');
-    const confirm = h('button.primary', verb);
+    const confirm = h(isDangerous ? 'button.primary.danger' : 'button.primary', verb);
     const dialog = h('dialog', { 'aria-labelledby': 'question' }, form(submit,
         h('h2', { id: 'question' }, title), h('p.muted', explanation), fields, failure, h('div.row', button('Back', () => dialog.close()), confirm)));
 
@@ -30,8 +30,11 @@ export function ask({ title, explanation, fields, verb, run, done }) {
         confirm.disabled = true;
         failure.replaceChildren();
         try {
-            await run(values);
+            const result = await run(values);
+            const wasOpen = dialog.open; // else the user has gone back or signed out meanwhile
             dialog.close();
+            dialog.remove();
+            if (wasOpen) next?.(result);
             if (done) announce(done);
         } catch (error) {
             const message = `${error.message.replace(/\.?$/, '.')} ${OUTCOMES[error.outcome] ?? ''}`;

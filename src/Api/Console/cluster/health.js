@@ -12,19 +12,24 @@ const CONSEQUENCES = {
 
 export const works = replica => replica.state === 'idle' || replica.state === 'member';
 
+export const isReader = replica => replica.role === 'reader';
+
+/** The transactions that keep keys of the range locked until another region answers. */
+export const waitingForRegion = range => (range.undecided ?? []).filter(transaction => !transaction.anchorReachable);
+
 export function healthOf({ replicas, configuration }) {
     if (replicas.every(replica => replica.state === 'unreachable')) return 'unknown';
     const working = new Set(replicas.filter(works).map(replica => replica.node));
     const hasMajority = members => members.filter(member => working.has(member.node)).length > members.length / 2;
-    // A replica that a move is still filling does not vote. While the voters change, the old and the new ones each need a majority.
-    const voters = configuration?.voters.length ? configuration.voters : replicas;
+    // Readers, and a replica that a move is still filling, do not vote. While the voters change, the old and the new ones each need a majority.
+    const voters = configuration?.voters.length ? configuration.voters : replicas.filter(replica => !isReader(replica));
     if (!hasMajority(voters) || (configuration?.joint && !hasMajority(configuration.outgoing))) return 'unavailable';
     return replicas.every(works) ? 'healthy' : 'under-replicated';
 }
 
 export function explain(range) {
     const causes = range.replicas.filter(replica => !works(replica))
-        .map(({ node, state }) => state === 'unreachable' ? `${node} does not answer` : `the replica on ${node} is ${words(state)}`);
+        .map(({ node, state, role }) => state === 'unreachable' ? `${node} does not answer` : `the ${role === 'reader' ? role : 'replica'} on ${node} is ${words(state)}`);
     return `${CONSEQUENCES[range.health]}${causes.length > 0 ? `: ${listed(causes)}` : ''}.`;
 }
 

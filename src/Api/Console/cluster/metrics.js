@@ -4,7 +4,7 @@ export const METRIC = 'graindb_operation_duration_seconds';
 const WINDOW_MILLISECONDS = 62_000;
 const QUANTILE = 0.99;
 /** The codes of ErrorTable.cs that are not the caller's fault. */
-const FAILURES = new Set(['unavailable', 'outcome_unknown', 'overloaded', 'internal', 'corruption']);
+const FAILURES = new Set(['unavailable', 'outcome_unknown', 'overloaded', 'internal', 'corruption', 'region_unreachable']);
 /** Callers can ask the first three to wait, and the overview itself lists sagas. */
 const LEFT_OUT = new Set(['saga_find', 'saga_history', 'order_get', 'saga_list']);
 

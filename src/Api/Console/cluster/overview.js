@@ -7,11 +7,13 @@ import { link } from '../base/route.js';
 import { card, fullText, heading, loaded, note, table } from '../base/widgets.js';
 import { sagaTable, watchSagas } from '../sagas/list.js';
 import { HEALTH } from './health.js';
+import { lagCard } from './lag.js';
 import { addReading, METRIC } from './metrics.js';
-import { nodesCard } from './nodes.js';
+import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
-import { watchNodes, watchOperations, watchRanges } from './sources.js';
-import { verdictOf } from './verdict.js';
+import { isCutOff } from './reach.js';
+import { watchNodes, watchOperations, watchRanges, watchRegionsOf } from './sources.js';
+import { CUT_OFF, isPartial, verdictOf } from './verdict.js';
 
 const MAX_SHOWN_ROWS = 3;
 
@@ -24,27 +26,32 @@ export function overviewPage({ list }) {
     if (list === 'requests') return [heading('Requests'), requestsCard(requests)];
     if (list === 'operations') return [heading('Operations'), operationsCard(Infinity)];
     const sources = { nodes: watchNodes(), ranges: watchRanges(), stuck: watchSagas({ status: 'stuck' }), operations: watchOperations(), requests };
-    const { tone, sentence } = verdictOf(sources);
+    const watched = watchRegionsOf(sources.nodes);
+    const regions = watched?.value?.length > 1 ? watched.value : null;
+    const isAlone = sources.nodes.error && regions && isCutOff(regions);
+    const { tone, sentence } = verdictOf({ ...sources, regions: watched });
     const error = Object.values(sources).find(source => source.error)?.error;
     const stuck = sources.stuck.value?.items ?? [];
     return [
-        h(`div.verdict.${tone}`, { 'aria-live': 'polite' }, h('h1', sentence), error && h('p', fullText(error.message))),
-        tiles(sources),
-        h('div.halves', nodesCard(), requestsCard(requests)),
+        h(`div.verdict.${tone}`, { 'aria-live': 'polite' }, h('h1', sentence), error && h('p', isAlone ? CUT_OFF : fullText(error.message))),
+        tiles(isAlone ? { ...sources, nodes: { value: regions.flatMap(region => region.nodes) } } : sources, isAlone ? 'regions' : 'ring'),
+        h('div.halves', isAlone ? knownNodesCard(regions) : nodesCard(), requestsCard(requests)),
+        regions && lagCard(regions),
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
-        operationsCard(MAX_SHOWN_ROWS),
+        !isAlone && operationsCard(MAX_SHOWN_ROWS),
     ];
 }
 
-function tiles({ nodes, ranges, stuck, operations, requests }) {
+function tiles({ nodes, ranges, stuck, operations, requests }, nodesPage) {
     const counted = (found, tone) => [number(found), found > 0 ? tone : 'plain'];
     const requestList = link('overview', { list: 'requests' });
     return h('div.tiles',
-        tile('Nodes up', link('ring'), '/v1/nodes', nodes, all => [`${all.filter(node => node.live).length} of ${all.length}`, all.every(node => node.live) ? 'good' : 'bad']),
+        tile('Nodes up', link(nodesPage), nodesPage === 'ring' ? '/v1/nodes' : '/v1/regions', nodes,
+            all => [`${all.filter(node => node.live).length} of ${all.length}`, all.every(node => node.live) ? 'good' : 'bad']),
         ['healthy', 'under-replicated', 'unavailable', 'unknown'].map(health =>
             tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all => counted(all.filter(range => range.health === health).length, HEALTH[health]))),
         tile('Stuck sagas', link('sagas', { group: 'stuck' }), '/v1/sagas?status=stuck', stuck,
-            ({ items, cursor }) => cursor ? [`≥ ${items.length}`, 'warn'] : counted(items.length, 'warn')),
+            list => isPartial(list) ? [`≥ ${list.items.length}`, 'warn'] : counted(list.items.length, 'warn')),
         tile('Operations under way', link('overview', { list: 'operations' }), '/v1/operations', operations,
             all => counted(all.filter(operation => operation.state === 'running').length, 'plain')),
         tile(`Requests here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.requests : null, 'plain')),

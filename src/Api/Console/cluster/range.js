@@ -3,11 +3,13 @@ import { path, send } from '../base/api.js';
 import { bytesIn, nameOf } from '../base/bytes.js';
 import { ask } from '../base/dialog.js';
 import { h } from '../base/dom.js';
-import { number, percent, rate, size, UNKNOWN, words } from '../base/format.js';
+import { duration, number, percent, rate, size, UNKNOWN, words } from '../base/format.js';
 import { may } from '../base/session.js';
-import { badge, button, card, empty, facts, fullText, heading, loaded, table, text, to } from '../base/widgets.js';
-import { explain, HEALTH, lagOf, leaderOf, works } from './health.js';
-import { watchRanges } from './sources.js';
+import { badge, button, card, empty, facts, fullText, heading, loaded, note, table, text, to } from '../base/widgets.js';
+import { explain, HEALTH, isReader, lagOf, leaderOf, works } from './health.js';
+import { watchNodes, watchRanges } from './sources.js';
+
+const META_RANGE = 0;
 
 export const rangePage = id => loaded(watchRanges(), ranges => {
     const range = ranges.find(range => range.id === Number(id));
@@ -15,22 +17,37 @@ export const rangePage = id => loaded(watchRanges(), ranges => {
     return [
         h(`div.verdict.${HEALTH[range.health]}`,
             h('h1', `Range ${range.id} is ${range.health === 'unknown' ? 'in an unknown state' : range.health}.`), range.health !== 'healthy' && h('p', explain(range))),
-        card('Replicas', replicaTable(range)),
+        range.undecided && card('Transactions that keep keys locked', undecidedTable(range), note('They end by themselves when the range that decides them answers.')),
+        card('Replicas', replicaTable(range, regionsByNode())),
         card('Details', details(range)),
     ];
 });
 
-const replicaTable = range => table(range.replicas, [
+const regionsByNode = () => new Map(watchNodes().value?.map(node => [node.name, node.region]));
+
+const undecidedTable = range => table(range.undecided, [
+    { title: 'Transaction', cell: transaction => h('code', text(transaction.id)) },
+    { title: 'Waits for', cell: ({ anchorReachable, anchorRegion }) => anchorReachable ? badge('plain', 'its decision') : badge('bad', `region ${anchorRegion}`) },
+    { title: 'Decided by', cell: ({ anchor }) => to('ranges', { id: anchor }, `range ${anchor}`) },
+    { title: 'Prepared for', kind: 'number', metric: '/v1/ranges: ageMs', cell: transaction => duration(transaction.ageMs / 1000) },
+]);
+
+/** Only a voter in the home region may lead, and the first replica is there. */
+const mayLead = (range, replica, regions) =>
+    works(replica) && !isReader(replica) && replica.node !== range.leader && (range.id === META_RANGE || regions.get(replica.node) === regions.get(range.replicas[0].node));
+
+const replicaTable = (range, regions) => table(range.replicas, [
     { title: 'Node', cell: replica => to('ranges', { node: replica.node }, replica.node) },
     { title: 'State', cell: replica => badge(works(replica) ? 'good' : 'bad', words(replica.state)) },
-    { title: 'Role', cell: replica => (replica.state !== 'unreachable' && replica.role) || UNKNOWN },
+    { title: 'Role', cell: replica => ((isReader(replica) || replica.state !== 'unreachable') && replica.role) || UNKNOWN },
+    new Set(regions.values()).size > 1 && { title: 'Region', cell: replica => to('regions', {}, text(regions.get(replica.node))) },
     { title: 'Problem', kind: 'wide', cell: replica => fullText(replica.detail ?? 'none') },
     { title: 'Log position', kind: 'number', metric: '/v1/ranges: lsn', cell: replica => number(replica.lsn || null) },
     { title: 'Lag, records', kind: 'number', metric: 'graindb_replica_lag', cell: replica => number(lagOf(range, [replica])) },
     may('operator') && range.family === 'strong' && {
         title: 'Action',
         kind: 'buttons',
-        cell: replica => works(replica) && replica.node !== range.leader && button('Make leader', () => handOver(range, replica.node), `Make leader: ${replica.node}`),
+        cell: replica => mayLead(range, replica, regions) && button('Make leader', () => handOver(range, replica.node), `Make leader: ${replica.node}`),
     },
 ], 'No replicas.');
 

@@ -3,7 +3,7 @@ import { h } from '../base/dom.js';
 import { count, number, rate, size, words } from '../base/format.js';
 import { go } from '../base/route.js';
 import { badge, card, choice, field, form, heading, loaded, table, text, to } from '../base/widgets.js';
-import { HEALTH, lagOf, leaderOf, works } from './health.js';
+import { HEALTH, isReader, lagOf, leaderOf, waitingForRegion, works } from './health.js';
 import { heatMap } from './heat.js';
 import { rangePage } from './range.js';
 import { watchRanges } from './sources.js';
@@ -37,15 +37,15 @@ function list(ranges, filter, from) {
     const found = ranges
         .filter(range => ['health', 'keyspace', 'leader'].every(name => !filter[name] || range[name] === filter[name]))
         .filter(range => !filter.node || range.replicas.some(replica => replica.node === filter.node))
-        .sort((left, right) => severity(left) - severity(right) || left.id - right.id);
+        .sort((left, right) => severity(left) - severity(right) || waitingForRegion(right).length - waitingForRegion(left).length || left.id - right.id);
     const shown = found.slice(from, from + PAGE_ROWS);
     return [
         table(shown, [
             { title: 'Range', cell: range => to('ranges', { id: range.id }, `Range ${range.id}`) },
-            { title: 'Health', cell: range => badge(HEALTH[range.health], range.health) },
+            { title: 'Health', cell: range => [badge(HEALTH[range.health], range.health), waitingForRegion(range).length > 0 && [' ', badge('warn', 'keys locked')]] },
             { title: 'Keyspace', cell: range => text(range.keyspace) },
             { title: 'Leader', cell: leaderOf },
-            { title: 'Replicas', kind: 'wide', cell: range => h('span.row', range.replicas.toSorted((left, right) => left.node.localeCompare(right.node)).map(replicaLabel)) },
+            { title: 'Replicas', kind: 'wide', cell: range => h('span.row', range.replicas.toSorted(votersFirst).map(replicaLabel)) },
             { title: 'Lag, records', kind: 'number', metric: 'graindb_replica_lag', cell: range => number(lagOf(range)) },
             { title: 'Keys', kind: 'number', metric: '/v1/ranges: keys', cell: range => number(range.keys) },
             { title: 'Size', kind: 'number', metric: '/v1/ranges: bytes', cell: range => size(range.bytes) },
@@ -58,4 +58,9 @@ function list(ranges, filter, from) {
     ];
 }
 
-const replicaLabel = replica => works(replica) ? h('span', replica.node) : h('span.failing', `${replica.node} ${words(replica.state)}`);
+const votersFirst = (left, right) => isReader(left) - isReader(right) || left.node.localeCompare(right.node);
+
+function replicaLabel(replica) {
+    const name = isReader(replica) ? `reader ${replica.node}` : replica.node;
+    return works(replica) ? h(isReader(replica) ? 'span.muted' : 'span', name) : h('span.failing', `${name} ${words(replica.state)}`);
+}

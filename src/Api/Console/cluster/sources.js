@@ -5,7 +5,11 @@ import { healthOf } from './health.js';
 import { recordHeat } from './heat.js';
 
 export const watchNodes = () => watch('nodes', async () => (await get('/v1/nodes')).nodes);
+export const watchRegions = () => watch('regions', async () => (await get('/v1/regions')).regions);
 export const watchOperations = () => watch('operations', async () => (await get('/v1/operations')).operations);
+
+/** Watches the regions unless the nodes are known to be in one. */
+export const watchRegionsOf = nodes => nodes.error || new Set(nodes.value?.map(node => node.region)).size > 1 ? watchRegions() : undefined;
 
 export const watchRanges = () => watch('ranges', async () => {
     const { ranges } = await get('/v1/ranges');

@@ -1,11 +1,12 @@
 // The versions of a key on a time line.
 import { get } from '../base/api.js';
 import { h } from '../base/dom.js';
-import { exactTime, size } from '../base/format.js';
+import { exactTime } from '../base/format.js';
 import { watch } from '../base/live.js';
 import { caller, seesCluster } from '../base/session.js';
-import { badge, card, empty, loaded, note, text, to } from '../base/widgets.js';
+import { card, empty, loaded, note, text, to } from '../base/widgets.js';
 import { MAX_SHOWN_BYTES, urlOf } from './store.js';
+import { valuePreview } from './value.js';
 
 const PAGE_VERSIONS = 20;
 
@@ -19,7 +20,7 @@ export function historyCard(parameters, shown) {
     return card('Versions', loaded(source, history => [
         history.versions.length === 0 ? empty('No versions are kept.') : h('ol.timeline', history.versions.map(row =>
             h('li.plain', { 'aria-current': row.version === shown?.version && 'true' },
-                to('keys', { ...parameters, at: row.version }, h('time', exactTime(row.time))), h('div', preview(row), history.versions.some(each => each.writer) && writerOf(row))))),
+                to('keys', { ...parameters, at: row.version }, h('time', exactTime(row.time))), h('div', valuePreview(row), history.versions.some(each => each.writer) && writerOf(row))))),
         h('p.row', older && to('keys', { ...parameters, older: null }, 'Newest'), history.cursor && to('keys', { ...parameters, older: history.cursor }, 'Older')),
         history.versions.some(row => !row.writer) && note(caller.name === null
             ? 'GrainDb knows who wrote a version only if the request had an API key. This node requires none.'
@@ -31,9 +32,4 @@ function writerOf({ writer }) {
     if (!writer) return note('writer not recorded');
     const id = h('code', writer.id);
     return note(writer.name ? ['by ', h('strong', text(writer.name)), ', API key ', id] : [seesCluster() ? 'by the revoked API key ' : 'by API key ', id]);
-}
-
-function preview(row) {
-    if (row.deleted) return h('span', badge('plain', 'deleted'));
-    return row.value64 ? h('span.muted', `${size(Math.floor(row.value64.length * 3 / 4))}, not text`) : h('code', text(row.json ?? row.value));
 }

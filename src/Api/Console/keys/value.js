@@ -3,7 +3,7 @@ import { decode, hexOf } from '../base/bytes.js';
 import { h } from '../base/dom.js';
 import { size } from '../base/format.js';
 import { indent, isJson } from '../base/json.js';
-import { code, empty, note } from '../base/widgets.js';
+import { badge, code, empty, note, text as shortText } from '../base/widgets.js';
 import { MAX_SHOWN_BYTES } from './store.js';
 
 const MAX_HEX_BYTES = 4096;
@@ -24,6 +24,12 @@ export function valueView({ bytes, length, contentType }) {
     return h('div.stack',
         text === null ? h('pre.hex', { tabindex: 0 }, hexDump(bytes.subarray(0, shown))) : code(isJsonType(contentType) && isJson(text) ? indent(text) : text),
         length > shown && note(`The first ${size(shown)} of ${size(length)}.`));
+}
+
+/** The beginning of a value in a row of the API, in one line. */
+export function valuePreview(row) {
+    if (row.deleted) return h('span', badge('plain', 'deleted'));
+    return row.value64 ? h('span.muted', `${size(Math.floor(row.value64.length * 3 / 4))}, not text`) : h('code', shortText(row.json ?? row.value));
 }
 
 const hexDump = bytes => Array.from({ length: Math.ceil(bytes.length / BYTES_PER_LINE) }, (_, index) => {

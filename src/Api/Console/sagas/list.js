@@ -17,8 +17,13 @@ export const isStuck = saga => saga.status.startsWith('stuck');
 export const toneOf = saga => isStuck(saga) ? 'warn' : saga.status === 'completed' ? 'good' : 'plain';
 export const statusOf = saga => words(saga.status) + (saga.paused ? ', paused' : '');
 
-/** Watches `{ items, cursor }`. With a cursor there may be more. */
-export const watchSagas = query => watch(withQuery('/v1/sagas', query), async () => {
+/** Watches `{ items, cursor, region }`. With a cursor there may be more. While another region is silent, the list has only the sagas of this `region`. */
+export const watchSagas = query => watch(withQuery('/v1/sagas', query), () => list(query).catch(async error => {
+    if (error.code !== 'region_unreachable' || query.region || query.cursor) throw error;
+    return list({ ...query, region: (await get('/v1/regions')).regions.find(region => region.isOwn).name });
+}), { pause: PAUSE_MILLISECONDS });
+
+async function list(query) {
     const items = [];
     let { cursor } = query;
     for (let requests = 0; requests < MAX_REQUESTS && items.length < PAGE_SAGAS; requests++) {
@@ -27,8 +32,8 @@ export const watchSagas = query => watch(withQuery('/v1/sagas', query), async ()
         cursor = page.cursor;
         if (!cursor) break;
     }
-    return { items: items.sort((left, right) => right.startedAt.localeCompare(left.startedAt)), cursor };
-}, { pause: PAUSE_MILLISECONDS });
+    return { items: items.sort((left, right) => right.startedAt.localeCompare(left.startedAt)), cursor, region: query.region };
+}
 
 export const sagaTable = (sagas, whenEmpty) => table(sagas, [
     { title: 'Saga', cell: saga => to('sagas', { id: saga.id }, text(saga.id)) },
