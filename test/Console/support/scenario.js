@@ -1,13 +1,14 @@
 // The cluster and the browser that all tests share.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { launch, Tab } from './browser.js';
 import { ARTIFACTS, Cluster } from './cluster.js';
 import { loadRegionSample, loadSample } from './sample.js';
 
 export let cluster;
 export let browser;
+let whenStarted;
 
 export async function start() {
     cluster = new Cluster();
@@ -25,7 +26,17 @@ export async function startRegions() {
 
 export async function stop() {
     await browser?.close();
-    await cluster.stop();
+    await cluster?.stop();
+    cluster = browser = undefined;
+}
+
+/** The first scenario of the suite that runs starts its cluster. So a run of some tests starts only what they need. */
+export function startLazily(begin) {
+    let started;
+    before(() => {
+        whenStarted = () => started ??= begin();
+    });
+    after(stop);
 }
 
 /**
@@ -33,6 +44,7 @@ export async function stop() {
  * so `refused` matches those that the test causes on purpose.
  */
 export const scenario = (title, { role, refused, ...members }, run) => test(title, async () => {
+    await whenStarted();
     const key = await cluster.createKey(role, members);
     const tab = await Tab.open(browser, cluster.url, key.key);
     try {
