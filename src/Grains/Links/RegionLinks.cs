@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Frozen;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using Microsoft.Extensions.Logging;
@@ -19,11 +20,15 @@ internal sealed class RegionLinks(
     /// <summary>A starting node waits this long for its first connections before it takes a region for unreachable.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
 
+    /// <summary>Regions that start or stop together miss each other for less than this.</summary>
+    private static readonly TimeSpan WorthTelling = TimeSpan.FromSeconds(5);
+
     /// <summary>An incoming connection ends after so many times the silence that makes a node count as down.</summary>
     private const int SilencesUntilClosed = 20;
 
     private readonly ConcurrentDictionary<string, (OutgoingLink Link, CancellationTokenSource Ending, Task Running)> _links = new(StringComparer.Ordinal);
-    private IReadOnlySet<string> _told = new HashSet<string>(StringComparer.Ordinal);
+    private (IReadOnlySet<string> Regions, TimeSpan For) _unchanged = (FrozenSet<string>.Empty, TimeSpan.Zero);
+    private IReadOnlySet<string> _told = FrozenSet<string>.Empty;
 
     /// <summary>Leaders reach their replicas until the node has stopped.</summary>
     protected override int Stage => NodeStage.Storage;
@@ -90,7 +95,8 @@ internal sealed class RegionLinks(
         var unreachable = live.UnreachableRegions;
         foreach (var (_, (link, _, _)) in _links.Where(link => unreachable.Contains(link.Value.Link.Region)))
             link.GiveCallsUp();
-        if (!far.IsSettled || ReferenceEquals(unreachable, _told))
+        _unchanged = unreachable.SetEquals(_unchanged.Regions) ? (unreachable, _unchanged.For + passed) : (unreachable, TimeSpan.Zero);
+        if (_unchanged.For < WorthTelling || unreachable.SetEquals(_told))
             return;
         foreach (var region in unreachable.Except(_told, StringComparer.Ordinal))
             LinkLog.Unreachable(logger, region);

@@ -41,7 +41,8 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
         var isNew = await MetaCache.TryAsync(RefreshAsync, timeout, time, cancellationToken);
         return meta.Current?.FindActive(name) is { } map ? map
             : isNew ? null
-            : throw new GrainDbException(meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, $"this node does not know keyspace '{name}' and cannot look it up, because the meta range does not answer"));
+            : throw new GrainDbException(meta.WhyCutOff
+                ?? Failure.NotApplied(ErrorCode.Unavailable, $"this node does not know keyspace '{name}' and cannot look it up, because the meta range does not answer"));
     }
 
     /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange}, CancellationToken)"/>

@@ -45,7 +45,10 @@ internal sealed class LeaderRoutes(
 
     /// <summary>The refusal for a range that has no majority in the regions which this node reaches; null if it may have one.</summary>
     public Failure? WhyCutOff(RangeDescriptor range) => live.FindCutOff(range) is { } region
-        ? Failure.NotApplied(ErrorCode.RegionUnreachable, $"range {range.Id} of keyspace '{range.Keyspace}' needs region {region}, of which no node answers") with { RetryAfter = PauseBetweenCampaigns }
+        ? Failure.NotApplied(ErrorCode.RegionUnreachable, $"range {range.Id} of keyspace '{range.Keyspace}' needs region {region}, of which no node answers") with
+        {
+            RetryAfter = PauseBetweenCampaigns,
+        }
         : null;
 
     /// <summary>The leader on a given node. It may not lead.</summary>

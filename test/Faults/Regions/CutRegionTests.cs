@@ -106,14 +106,16 @@ public sealed class CutRegionTests
         Assert.DoesNotContain(operations, operation => operation.Client >= FirstClientAtHome && operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown);
 
         bool IsInUs(Operation operation) => regions.In("us").Any(node => node.Name == operation.Node);
-        var across = operations.FindAll(operation => operation.Returned > cut.From && operation.Invoked < cut.To && IsInUs(operation) != operation.Key.StartsWith(RegionRun.InUs, StringComparison.Ordinal)
+        var across = operations.FindAll(operation => operation.Returned > cut.From && operation.Invoked < cut.To
+            && IsInUs(operation) != operation.Key.StartsWith(RegionRun.InUs, StringComparison.Ordinal)
             && (IsInUs(operation) || !operation.Key.StartsWith(RegionRun.Everywhere, StringComparison.Ordinal)));
         Assert.Contains(across, operation => operation.Answer == RegionRun.Unreachable);
         Assert.DoesNotContain(across, operation => operation is { IsWrite: true, Outcome: OperationOutcome.Applied } && operation.Invoked > cut.From + RegionRun.OneWay && operation.Returned < cut.To);
 
         var slowest = across.Where(operation => !IsInUs(operation) || operation.Returned < restart.From || operation.Invoked > restart.To).Where(operation => operation.Returned < cut.To)
             .MaxBy(operation => operation.Returned - operation.Invoked)!;
-        Report.Say($"{operations.Count(operation => operation.Client >= FirstClientAtHome)} requests at home, none failed; {across.Count} across the cut at {cut.From.TotalSeconds:0.000}, the slowest: {slowest}");
+        Report.Say($"{operations.Count(operation => operation.Client >= FirstClientAtHome)} requests at home, none failed; "
+            + $"{across.Count} across the cut at {cut.From.TotalSeconds:0.000}, the slowest: {slowest}");
         Promised.Within(AnsweredWithin + regions.Run.StalledBetween(slowest.Invoked, slowest.Returned), slowest.Returned - slowest.Invoked, "a refusal");
     }
 }

@@ -40,7 +40,8 @@ internal sealed class StaleReads : IAsyncDisposable
                 write.Outcome == OperationOutcome.Applied && string.CompareOrdinal(write.Version, read.Version) > 0 && write.Returned < read.Invoked - read.Staleness);
             Assert.True(missed is null, $"{read} lacks {missed}");
             Assert.True(read.Staleness.TotalMilliseconds <= MaxStalenessMs, $"{read} is older than was asked for");
-            Assert.True(read.Found is null || writes[read.Key].Any(write => write.Written == read.Found && write.Outcome is OperationOutcome.Applied or OperationOutcome.Unknown), $"nobody wrote {read}");
+            var writer = writes[read.Key].FirstOrDefault(write => write.Written == read.Found);
+            Assert.True(read.Found is null || writer?.Outcome is OperationOutcome.Applied or OperationOutcome.Unknown, $"nobody wrote {read}");
         }
 
         var nearby = _reads.Where(read => read.IsNearby).Select(read => read.Staleness.TotalMilliseconds).Order().ToList();
