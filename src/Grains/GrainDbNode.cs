@@ -70,6 +70,7 @@ public static class GrainDbNode
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<MetaRequests>();
         services.AddSingleton<MetaFormation>();
+        services.AddSingleton<CutOffRegion>();
         services.AddSingleton<LeaderSearch>();
         services.AddSingleton<LeaderRoutes>();
         services.AddSingleton<LeaderCampaign>();

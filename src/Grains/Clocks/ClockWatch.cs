@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
@@ -17,6 +18,7 @@ namespace GrainDb.Grains.Clocks;
 internal sealed class ClockWatch(
     NodeOptions node,
     NodeStorage storage,
+    CatalogFile catalog,
     LiveNodes live,
     ILocalSiloDetails silo,
     IGrainFactory grains,
@@ -47,6 +49,7 @@ internal sealed class ClockWatch(
     private readonly ConcurrentDictionary<string, TimeSpan> _roundTrips = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _compared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _firstRight = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private string[]? _region;
     private TimeSpan _difference;
     private ClockFile? _saved;
     private (long At, DateTimeOffset Timestamps)? _savedAt;
@@ -158,14 +161,14 @@ internal sealed class ClockWatch(
     {
         string[] holders = [.. storage.MetaRange.Nodes];
         return holders.Count(name => name == node.Name || _answered.Contains(name)) * 2 > holders.Length
-            || (storage.Identity.DatabaseId is not null && !live.IsConnecting && live.UnreachableRegions.Count > 0 && HasRegionMajority());
+            || (!live.IsConnecting && live.UnreachableRegions.Count > 0 && HasRegionMajority());
     }
 
     /// <summary>A region that is cut off has only its own clocks.</summary>
     private bool HasRegionMajority()
     {
-        var near = live.Names().Where(name => !live.IsFar(name)).ToList();
-        return near.Count(name => name == node.Name || _answered.Contains(name)) * 2 > near.Count;
+        _region ??= [.. catalog.TryParse(catalog.TryRead())?.Snapshot.Members.Where(member => member.Region == node.Region).Select(member => member.Name) ?? []];
+        return _region.Count(name => name == node.Name || _answered.Contains(name)) * 2 > _region.Length;
     }
 
     /// <summary>Whether this node's wall clock was set since the last comparison.</summary>

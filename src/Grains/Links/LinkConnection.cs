@@ -28,11 +28,14 @@ internal enum FrameKind : byte
 
     /// <summary>The caller's token was cancelled.</summary>
     Cancel = 6,
+
+    /// <summary>A piece of a long body. The next frame of another kind with the same number has the rest.</summary>
+    Part = 7,
 }
 
 /// <summary>
 /// One end of a connection between regions. A frame is the length of its body (4 bytes), its kind (1), the number of its call (8), and the body; numbers are
-/// little-endian. Frames that wait go out in one write.
+/// little-endian. Frames that wait go out in one write. Long bodies go in pieces, one body at a time, and short frames pass them: leases depend on those.
 /// </summary>
 /// <param name="stream">Belongs to the caller.</param>
 /// <param name="delay">How long each frame is held back.</param>
@@ -40,7 +43,7 @@ internal enum FrameKind : byte
 internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider time)
 {
     /// <summary>Far above the largest message, a batch with transactions of 16 MiB.</summary>
-    public const int MaxFrameBytes = 256 << 20;
+    public const int MaxBodyBytes = 256 << 20;
 
     private const int HeaderBytes = 13;
     private const int BufferBytes = 64 << 10;
@@ -48,18 +51,21 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
     private readonly Channel<Frame> _outgoing = Channel.CreateUnbounded<Frame>(new UnboundedChannelOptions { SingleReader = true });
     private long _sentAt;
 
+    /// <summary>The pieces that have arrived of a long body. Only the reader uses it.</summary>
+    private (long Call, ArrayBufferWriter<byte> Bytes)? _pieces;
+
     /// <summary>Gets a frame. The body is valid only during the call.</summary>
     public delegate void Receiver(FrameKind kind, long call, ReadOnlySequence<byte> body);
 
     /// <summary>How long ago the last frame was queued.</summary>
     public TimeSpan QuietFor => time.GetElapsedTime(Volatile.Read(ref _sentAt));
 
-    /// <returns>False if the connection has ended; then nothing is sent.</returns>
-    public bool Send(FrameKind kind, long call = 0, byte[]? body = null)
+    /// <summary>Queues a frame. It is dropped if <paramref name="answer"/> has ended before its turn. Returns false if the connection has ended.</summary>
+    public bool Send(FrameKind kind, long call = 0, byte[]? body = null, Task? answer = null)
     {
         var now = time.GetTimestamp();
         Volatile.Write(ref _sentAt, now);
-        return _outgoing.Writer.TryWrite(new Frame(kind, call, body ?? [], now));
+        return _outgoing.Writer.TryWrite(new Frame(kind, call, body, now, answer));
     }
 
     /// <summary>Reads and writes until the connection breaks or the token is cancelled. Does not throw.</summary>
@@ -100,61 +106,95 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
     }
 
     /// <returns>Where the first incomplete frame begins.</returns>
-    private static SequencePosition Deliver(ReadOnlySequence<byte> bytes, Receiver receive)
+    private SequencePosition Deliver(ReadOnlySequence<byte> bytes, Receiver receive)
     {
         Span<byte> header = stackalloc byte[HeaderBytes];
         while (bytes.Length >= HeaderBytes)
         {
             bytes.Slice(0, HeaderBytes).CopyTo(header);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
-            if (length > MaxFrameBytes)
-                throw new InvalidDataException($"a frame has {length} bytes; {nameof(MaxFrameBytes)} is {MaxFrameBytes}");
+            if (length > BufferBytes || _pieces?.Bytes.WrittenCount > MaxBodyBytes)
+                throw new InvalidDataException($"a frame has more than {BufferBytes} bytes, or its body more than {nameof(MaxBodyBytes)}, {MaxBodyBytes}");
             if (bytes.Length < HeaderBytes + length)
                 break;
-            receive((FrameKind)header[4], BinaryPrimitives.ReadInt64LittleEndian(header[5..]), bytes.Slice(HeaderBytes, length));
+            Assemble((FrameKind)header[4], BinaryPrimitives.ReadInt64LittleEndian(header[5..]), bytes.Slice(HeaderBytes, length), receive);
             bytes = bytes.Slice(HeaderBytes + length);
         }
 
         return bytes.Start;
     }
 
+    private void Assemble(FrameKind kind, long call, ReadOnlySequence<byte> body, Receiver receive)
+    {
+        if (kind != FrameKind.Part && (_pieces?.Call != call || kind == FrameKind.Cancel))
+        {
+            receive(kind, call, body);
+            return;
+        }
+
+        var whole = (_pieces ??= (call, new ArrayBufferWriter<byte>())).Bytes;
+        foreach (var segment in body)
+            whole.Write(segment.Span);
+        if (kind == FrameKind.Part)
+            return;
+        _pieces = null;
+        receive(kind, call, new ReadOnlySequence<byte>(whole.WrittenMemory));
+    }
+
     private async Task WriteAsync(CancellationToken cancellationToken)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        while (await _outgoing.Reader.WaitToReadAsync(cancellationToken))
+        var waiting = new Queue<Frame>(); // long ones
+        Frame? begun = null;
+        while (begun is not null || waiting.Count > 0 || await WaitUntilDueAsync(cancellationToken))
         {
-            if (delay > TimeSpan.Zero && _outgoing.Reader.TryPeek(out var next) && delay - time.GetElapsedTime(next.QueuedAt) is { Ticks: > 0 } left)
-                await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)), time, cancellationToken);
-
-            byte[]? large = null;
-            while (large is null && buffer.WrittenCount < BufferBytes && TryTakeDue(out var frame))
+            while (buffer.WrittenCount < BufferBytes && TryTakeDue(out var frame))
             {
-                WriteHeader(buffer, frame);
                 if (frame.Body.Length > BufferBytes)
-                    large = frame.Body;
-                else
-                    buffer.Write(frame.Body);
+                    waiting.Enqueue(frame);
+                else if (frame.IsWanted)
+                    Write(buffer, frame);
+            }
+
+            while (begun is null && waiting.TryDequeue(out var next))
+                begun = next.IsWanted ? next : null;
+            if (begun is { } rest)
+            {
+                var isLast = rest.Body.Length <= BufferBytes;
+                Write(buffer, isLast ? rest : rest with { Kind = FrameKind.Part, Body = rest.Body[..BufferBytes] });
+                begun = isLast ? null : rest with { Body = rest.Body[BufferBytes..] };
             }
 
             await stream.WriteAsync(buffer.WrittenMemory, cancellationToken);
-            if (large is not null)
-                await stream.WriteAsync(large, cancellationToken);
             await stream.FlushAsync(cancellationToken);
             buffer.ResetWrittenCount();
         }
     }
 
+    private async ValueTask<bool> WaitUntilDueAsync(CancellationToken cancellationToken)
+    {
+        if (!await _outgoing.Reader.WaitToReadAsync(cancellationToken))
+            return false;
+        if (delay > TimeSpan.Zero && _outgoing.Reader.TryPeek(out var next) && delay - time.GetElapsedTime(next.QueuedAt) is { Ticks: > 0 } left)
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)), time, cancellationToken);
+        return true;
+    }
+
     private bool TryTakeDue(out Frame frame) =>
         _outgoing.Reader.TryPeek(out frame) && (delay == TimeSpan.Zero || time.GetElapsedTime(frame.QueuedAt) >= delay) && _outgoing.Reader.TryRead(out frame);
 
-    private static void WriteHeader(ArrayBufferWriter<byte> buffer, Frame frame)
+    private static void Write(ArrayBufferWriter<byte> buffer, Frame frame)
     {
         var header = buffer.GetSpan(HeaderBytes);
         BinaryPrimitives.WriteInt32LittleEndian(header, frame.Body.Length);
         header[4] = (byte)frame.Kind;
         BinaryPrimitives.WriteInt64LittleEndian(header[5..], frame.Call);
         buffer.Advance(HeaderBytes);
+        buffer.Write(frame.Body.Span);
     }
 
-    private readonly record struct Frame(FrameKind Kind, long Call, byte[] Body, long QueuedAt);
+    private readonly record struct Frame(FrameKind Kind, long Call, ReadOnlyMemory<byte> Body, long QueuedAt, Task? Answer)
+    {
+        public bool IsWanted => Answer is not { IsCompleted: true };
+    }
 }

@@ -22,6 +22,9 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
     /// <summary>A connection is given up after so many times the silence that makes its node count as down.</summary>
     private const int SilencesUntilNew = 5;
 
+    /// <summary>The timeouts of grain methods are meant for a local network. A long request gets the time that it takes at this rate on top.</summary>
+    private const double SlowestBytesPerSecond = 512 << 10;
+
     private readonly ConcurrentDictionary<long, TaskCompletionSource<object?>> _waiting = new();
     private readonly Lock _gate = new();
 
@@ -51,9 +54,9 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
         var answer = _waiting[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            if (!connection.Send(FrameKind.Call, number, body))
+            if (!connection.Send(FrameKind.Call, number, body, answer.Task))
                 throw Down();
-            return await answer.Task.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(false);
+            return await answer.Task.WaitAsync(timeout + TimeSpan.FromSeconds(body.Length / SlowestBytesPerSecond), time, cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -63,6 +66,7 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
         finally
         {
             _waiting.TryRemove(number, out _);
+            answer.TrySetCanceled(CancellationToken.None);
         }
     }
 
@@ -145,8 +149,15 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
         }
         else if (kind is FrameKind.Result or FrameKind.Exception && _waiting.TryGetValue(call, out var answer))
         {
-            var content = serializer.Deserialize<object?>(body);
-            _ = kind == FrameKind.Result ? answer.TrySetResult(content) : answer.TrySetException((Exception)content!);
+            try
+            {
+                var content = serializer.Deserialize<object?>(body);
+                _ = kind == FrameKind.Result ? answer.TrySetResult(content) : answer.TrySetException((Exception)content!);
+            }
+            catch (Exception exception) when (exception is not OutOfMemoryException)
+            {
+                answer.TrySetException(new TimeoutException($"the answer of node {node} cannot be read: {exception.Message}")); // as if none had come
+            }
         }
     }
 

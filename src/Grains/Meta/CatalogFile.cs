@@ -11,7 +11,7 @@ namespace GrainDb.Grains.Meta;
 
 /// <summary>
 /// <c>catalog.json</c>: the rows of the meta range as this node last saw them. A node that starts in a region which is cut off goes on with them. It is only a
-/// copy, so a node without a readable one waits for the meta range. Not thread-safe.
+/// copy, so a node without a readable one waits for the meta range.
 /// </summary>
 internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<CatalogFile> logger)
 {
@@ -21,45 +21,101 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
     private static readonly TimeSpan Renewal = TimeSpan.FromMinutes(5);
 
     private readonly string _path = Path.Combine(node.DataDirectory, "catalog.json");
+    private readonly Lock _gate = new();
     private (Timestamp Version, long At)? _saved;
     private bool _hasFailed;
 
     /// <summary>Keeps rows that the meta range has just confirmed.</summary>
     public void Save(Timestamp version, IReadOnlyList<ScanItem> rows)
     {
-        if (_saved is var (known, at) && known == version && time.GetElapsedTime(at) < Renewal)
-            return;
-        try
+        lock (_gate)
         {
+            if (_saved is var (known, at) && known == version && time.GetElapsedTime(at) < Renewal)
+                return;
             var content = new Content(Format, time.GetUtcNow(), [.. rows.Select(row => new Row(Encoding.UTF8.GetString(row.Key.Span), row.Version.Value, row.Value))]);
-            DurableFile.Replace(storage.Files, _path, JsonSerializer.SerializeToUtf8Bytes(content, Json.Default.Content));
-            (_saved, _hasFailed) = ((version, time.GetTimestamp()), false);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            if (!_hasFailed)
-                Unusable(logger, exception.Message);
-            _hasFailed = true;
+            Write(version, JsonSerializer.SerializeToUtf8Bytes(content, Json.Default.Content));
         }
     }
 
-    /// <returns>Null if there is no readable copy of this node's database.</returns>
-    public (MetaSnapshot Snapshot, TimeSpan Age)? TryLoad()
+    /// <summary>Keeps the copy of another node, unless this one has saved a newer one.</summary>
+    public void Save(Timestamp version, byte[] copy)
+    {
+        lock (_gate)
+        {
+            if (_saved is not var (known, _) || known < version)
+                Write(version, copy);
+        }
+    }
+
+    /// <returns>The bytes of the file; null if there are none.</returns>
+    public byte[]? TryRead()
+    {
+        lock (_gate)
+        {
+            try
+            {
+                return storage.Files.FileExists(_path) ? DurableFile.ReadAll(storage.Files, _path) : null;
+            }
+            catch (Exception exception) when (exception is IOException or WalCorruptionException)
+            {
+                Complain(exception);
+                return null;
+            }
+        }
+    }
+
+    /// <returns>Null if the bytes are no copy of this node's database.</returns>
+    public (MetaSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
     {
         try
         {
-            if (!storage.Files.FileExists(_path) || JsonSerializer.Deserialize(DurableFile.ReadAll(storage.Files, _path), Json.Default.Content) is not { Format: Format } content)
+            if (copy is null || JsonSerializer.Deserialize(copy, Json.Default.Content) is not { Format: Format } content)
                 return null;
             var snapshot = MetaSnapshot.FromRows(content.Rows.Select(row => row.ToItem()));
             return snapshot.Catalog.DatabaseId == storage.Identity.DatabaseId ? (snapshot, (time.GetUtcNow() - content.ConfirmedAt).Duration()) : null;
         }
-        catch (Exception exception) when (exception is IOException or JsonException or InvalidDataException or WalCorruptionException)
+        catch (Exception exception) when (exception is JsonException or InvalidDataException)
         {
-            if (!_hasFailed)
-                Unusable(logger, exception.Message);
-            _hasFailed = true;
+            lock (_gate)
+                Complain(exception);
             return null;
         }
+    }
+
+    /// <summary>If that fails, the old file goes: a restart must not take the node back behind what it has acted on.</summary>
+    private void Write(Timestamp version, byte[] content)
+    {
+        try
+        {
+            DurableFile.Replace(storage.Files, _path, content);
+            (_saved, _hasFailed) = ((version, time.GetTimestamp()), false);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            Complain(exception);
+            if (_saved?.Version != version)
+                Delete();
+        }
+    }
+
+    private void Delete()
+    {
+        try
+        {
+            if (storage.Files.FileExists(_path))
+                storage.Files.Delete(_path);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            Complain(exception);
+        }
+    }
+
+    private void Complain(Exception exception)
+    {
+        if (!_hasFailed)
+            Unusable(logger, exception.Message);
+        _hasFailed = true;
     }
 
     [LoggerMessage(2510, LogLevel.Warning, "catalog.json cannot be used, so this node cannot start while its region is cut off: {Reason}")]

@@ -39,8 +39,8 @@ internal sealed class MetaCache
     private Task<MetaSnapshot>? _refresh;
     private volatile MetaSnapshot? _current;
 
-    /// <summary>The rows of the newest view: none in a database of one region, and null before the first refresh. Only the refresh that runs uses them.</summary>
-    private List<ScanItem>? _rows;
+    /// <summary>The rows that the last refresh read: none in a database of one region, and null before the first. Only the refresh that runs uses them.</summary>
+    private (Timestamp Version, List<ScanItem> Rows)? _rows;
 
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
     private long _confirmedAt;
@@ -87,16 +87,22 @@ internal sealed class MetaCache
         return await next.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Takes the view that this node had before it started, unless it has one. For a node that cannot reach the meta range in other regions.</summary>
-    public void RecallLast()
+    /// <summary>Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the meta range in other regions.</summary>
+    /// <param name="copy">The bytes of a <see cref="CatalogFile"/>, this node's or another one's.</param>
+    public void Adopt(byte[]? copy)
     {
+        if (_file?.TryParse(copy) is not var (snapshot, age) || snapshot.Version <= _current?.Version)
+            return;
+        _file.Save(snapshot.Version, copy!);
         lock (_lock)
         {
-            if (_current is not null || _file?.TryLoad() is not var (snapshot, age))
+            if (snapshot.Version <= _current?.Version)
                 return;
             Volatile.Write(ref _confirmedAt, _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency));
             _current = snapshot;
         }
+
+        Remember(snapshot);
     }
 
     /// <summary>Refreshes the view, if the meta range answers in time.</summary>
@@ -230,7 +236,7 @@ internal sealed class MetaCache
             var catalog = await ReadAsync(leader => leader.ReadAsync(new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation))).ConfigureAwait(false);
             if (!catalog.Found)
                 throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet"));
-            if (_current is { } current && current.Version == catalog.Version && _rows is not null)
+            if (_current is { } current && current.Version == catalog.Version && _rows?.Version == current.Version)
             {
                 Volatile.Write(ref _confirmedAt, began);
                 Keep(current);
@@ -242,10 +248,10 @@ internal sealed class MetaCache
             var snapshot = MetaSnapshot.FromRows(rows);
             if (_current is null || snapshot.Version >= _current.Version)
             {
-                _rows = snapshot.Regions.Count > 1 ? rows : [];
+                _rows = (snapshot.Version, snapshot.Regions.Count > 1 ? rows : []);
                 Keep(snapshot); // first, so that no restart takes this node back behind what it has acted on
                 lock (_lock)
-                    _current = snapshot;
+                    _current = snapshot.Version < _current?.Version ? _current : snapshot;
             }
 
             Volatile.Write(ref _confirmedAt, began);
@@ -261,8 +267,8 @@ internal sealed class MetaCache
 
     private void Keep(MetaSnapshot snapshot)
     {
-        if (_rows is [_, ..])
-            _file?.Save(snapshot.Version, _rows);
+        if (_rows?.Rows is [_, ..] rows)
+            _file?.Save(snapshot.Version, rows);
     }
 
     private void Remember(MetaSnapshot snapshot)

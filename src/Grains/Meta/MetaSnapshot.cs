@@ -186,8 +186,15 @@ internal sealed class MetaSnapshot
     /// <summary>Whether ranges may move: all nodes know of it. One of an earlier version that is lost must not keep the others from replacing it.</summary>
     public bool MayMove => Members.All(node => node.RecordFormat >= NodeRow.MovesRanges || Lost.Contains(node.Name));
 
-    /// <summary>The live node that does what one node is enough for: the first by name. Two that believe that they are it do no harm.</summary>
-    public string? FirstLive(LiveNodes live) => Members.Select(node => node.Name).Where(name => live.Find(name) is not null).Min(StringComparer.Ordinal);
+    /// <summary>
+    /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no harm. With linked regions it is in that of
+    /// the meta range's first live replica, so two regions that miss only each other do not both take the part.
+    /// </summary>
+    public string? FirstLive(LiveNodes live)
+    {
+        var region = live.HasFarNodes && FindRange(RangeId.Meta)?.Nodes.FirstOrDefault(name => live.Find(name) is not null) is { } first ? RegionOf(first) : null;
+        return Members.Where(node => (region is null || node.Region == region) && live.Find(node.Name) is not null).Select(node => node.Name).Min(StringComparer.Ordinal);
+    }
 
     /// <summary>Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no row yet.</summary>
     public bool WritesHaveIds { get; }

@@ -27,6 +27,7 @@ internal sealed class DatabaseMembership(
     NodeReplicas replicas,
     MetaCache meta,
     MetaFormation formation,
+    CutOffRegion cutOff,
     KeyspaceCatalog keyspaces,
     BackupJobs backups,
     BuiltInSagas sagas,
@@ -41,7 +42,6 @@ internal sealed class DatabaseMembership(
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _firstReady = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly long _started = time.GetTimestamp();
     private volatile string? _notReady = "the node is starting";
 
     /// <summary>Why the node is not ready; null if it is.</summary>
@@ -72,7 +72,7 @@ internal sealed class DatabaseMembership(
             }
             catch (Exception exception)
             {
-                notReady = GoesOnAlone() && await formation.ReachesOwnRegionAsync() ? null
+                notReady = await cutOff.GoesOnAsync() ? null
                     : exception is GrainDbException ? exception.Message
                     : $"the meta range does not answer: {exception.Message}";
             }
@@ -93,26 +93,6 @@ internal sealed class DatabaseMembership(
         }
     }
 
-    /// <summary>
-    /// Whether the node serves from its last view while the meta range does not answer. It does where other regions may be the cause. It takes the view from
-    /// its disk only after it has tried to reach them, because that view may be long outdated.
-    /// </summary>
-    private bool GoesOnAlone()
-    {
-        if (!live.HasFarNodes || live.IsConnecting)
-            return false;
-        if (meta.WhyCutOff is not null || (live.UnreachableRegions.Count > 0 && time.GetElapsedTime(_started) > LongestRound))
-            meta.RecallLast();
-        if (meta.Current is not { Catalog.HadCache: true } snapshot || snapshot.Catalog.DatabaseId != storage.Identity.DatabaseId
-            || snapshot.FindNode(node.Name) is not { State: not NodeState.Removed } row || row.Incarnation != storage.Identity.Incarnation)
-        {
-            return false;
-        }
-
-        sagas.Follow(snapshot);
-        return true;
-    }
-
     private async Task<string?> RoundAsync(CancellationToken cancellationToken)
     {
         var snapshot = await FetchOrCreateAsync(cancellationToken);
@@ -123,6 +103,8 @@ internal sealed class DatabaseMembership(
         snapshot = await RegisterAsync(snapshot, cancellationToken);
         if (snapshot.FindNode(node.Name) is { State: NodeState.Removed })
             return "this node was removed from the cluster and can be stopped; to join again, start it with an empty data directory";
+        if (live.HasLinks && snapshot.RegionOf(node.Name) is { } region && region != node.Region)
+            return $"the database has this node in region {region}, but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         if (snapshot.FirstLive(live) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
@@ -194,10 +176,12 @@ internal sealed class DatabaseMembership(
                 RecordFormat = NodeRow.CurrentRecordFormat,
                 IsEmpty = known is { State: NodeState.Draining } && !storage.Replicas.Values.Any(replica => replica.IsOpened) && hints.Store is { Count: 0, Lost.Count: 0 },
             };
-            if (row == known && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
+            var listsRegions = snapshot.AllNodesKnow(NodeRow.KnowsRegions); // earlier versions drop the list with each change
+            if (row == known && (!listsRegions || snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true))
                 return snapshot;
             var catalog = known is null ? snapshot.Catalog with { RingVersion = snapshot.Catalog.RingVersion + 1 } : snapshot.Catalog;
-            catalog = catalog with { Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)] };
+            if (listsRegions)
+                catalog = catalog with { Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)] };
             await meta.TryChangeAsync(snapshot, catalog, [MetaChange.Put(MetaRows.NodeKey(node.Name), row)], cancellationToken);
             snapshot = meta.Current!;
         }

@@ -83,13 +83,5 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
         return member;
     }
 
-    /// <summary>Whether most live nodes of this Orleans cluster answer. If not, this node is cut off, and not its region.</summary>
-    public async Task<bool> ReachesOwnRegionAsync()
-    {
-        var asked = live.Names().Where(name => !live.IsFar(name)).Select(name => grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync()).ToList();
-        await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return asked.Count(answer => answer.IsCompletedSuccessfully) * 2 > asked.Count;
-    }
-
     private static bool IsFormedHere(ReplicaManifest.Entry? own) => own is not null && own.Initial != RangeConfiguration.Unknown;
 }

@@ -34,6 +34,7 @@ internal sealed class NodeGrain(
     ConflictSearch conflicts,
     ClockWatch clocks,
     LiveNodes live,
+    CatalogFile catalog,
     MetaCache meta) : Grain, INodeGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
@@ -101,6 +102,8 @@ internal sealed class NodeGrain(
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 
     public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
+
+    public Task<byte[]?> CopyCatalogAsync(Timestamp above) => meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
 
     private MetaKnowledge Knowledge(MetaPlace place) => new(storage.Identity.DatabaseId, place.MetaRange)
     {

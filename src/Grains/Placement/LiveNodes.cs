@@ -29,6 +29,9 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// <summary>Whether the database has regions with Orleans clusters of their own.</summary>
     public bool HasFarNodes => Current().Far.Count > 0;
 
+    /// <summary>Whether this Orleans cluster is that of one region, so that others can join with theirs.</summary>
+    public bool HasLinks => far is { IsSettled: true };
+
     /// <summary>Regions of which no node answers.</summary>
     public IReadOnlySet<string> UnreachableRegions => Current().Unreachable;
 

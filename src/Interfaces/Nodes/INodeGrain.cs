@@ -92,4 +92,8 @@ public interface INodeGrain : IGrainWithStringKey
     /// <exception cref="GrainDbException">The node cannot read the meta range.</exception>
     [Alias("refresh-view"), ResponseTimeout("00:00:05")]
     Task RefreshViewAsync() => throw new NotSupportedException();
+
+    /// <summary>Returns the node's copy of the catalog if its view is newer than a version; otherwise null. For nodes of a region that is cut off.</summary>
+    [Alias("copy-catalog"), ResponseTimeout("00:00:02")]
+    Task<byte[]?> CopyCatalogAsync(Keys.Timestamp above) => Task.FromResult<byte[]?>(null);
 }

@@ -15,7 +15,7 @@ internal static class SettingRules
     private const int MaxNameLength = 64;
     private const int MaxRegions = 8;
     private const int MaxRegionLength = 60;
-    private const int MaxDelayMilliseconds = 500;
+    private const int MaxDelayMilliseconds = 200;
     private const int MaxAllowedHosts = 256;
     private const double MaxWeight = 1000;
     private const string NameBound = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";

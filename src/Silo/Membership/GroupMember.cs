@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -34,9 +35,9 @@ internal sealed class GroupMember : IAsyncDisposable
     private readonly ClusterPort _port;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+    private readonly StrongBox<int> _joins = new(), _farJoins = new();
     private volatile NodeCertificate _certificate;
     private Task _running = Task.CompletedTask;
-    private int _joins;
 
     private GroupMember(SingleNodeOptions options, Sender self, DirectoryLock held, NodeCertificate certificate, TimeProvider time, ILoggerFactory logging)
     {
@@ -72,6 +73,9 @@ internal sealed class GroupMember : IAsyncDisposable
 
     /// <summary>A node's state in the database, as the newest silo of this process last saw it; null if that does not know the node.</summary>
     public Func<string, NodeState?> StateOf { get; set; } = _ => null;
+
+    /// <summary>Whether a node is known to be no part of the database: it was removed, or has only got a certificate.</summary>
+    public Func<string, bool> IsStranger { get; set; } = _ => false;
 
     /// <summary>Cancelled when the process is asked to stop.</summary>
     public CancellationToken Stopping { get; private init; }
@@ -151,7 +155,7 @@ internal sealed class GroupMember : IAsyncDisposable
         MapLeader(Calls.Found, (leader, claim) => leader.DecideClaimAsync(claim));
         MapLeader<TokenChange, JoinTokenInfo[]>(Calls.Tokens, (leader, change) => leader.ChangeTokensAsync(change));
         await _port.StartAsync(new IPEndPoint(_options.Advertise, new Uri($"https://{Self.Address}").Port));
-        Regions.Tick(StateOf, _ending.Token); // the silo must know the other regions from its start
+        Regions.Tick(IsStranger, _ending.Token); // the silo must know the other regions from its start
         _running = Task.WhenAll(Task.Run(() => Link.RunAsync(_ending.Token)), Task.Run(TickAsync), Task.Run(KeepRenewingAsync));
     }
 
@@ -174,17 +178,22 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <summary>Anybody can ask to join, so only a few requests at a time go on to the leader. A newcomer that gets no answer asks again.</summary>
     private async Task<CertificateAnswer?> ForwardJoinAsync(CertificateOrder order)
     {
-        try
+        order = order with { Token = order.Token ?? "" };
+        var answer = await WithinAsync(_joins, () => Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None));
+
+        // A region that does not answer must not hold up those who have a token of this one.
+        return answer?.Verdict == Verdict.BadToken ? await WithinAsync(_farJoins, async () => await Regions.AdmitAsync(order)) : answer;
+
+        static async Task<CertificateAnswer?> WithinAsync(StrongBox<int> running, Func<Task<CertificateAnswer?>> ask)
         {
-            if (Interlocked.Increment(ref _joins) > MaxJoinsAtOnce)
-                return null;
-            order = order with { Token = order.Token ?? "" };
-            var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None);
-            return answer?.Verdict == Verdict.BadToken ? await Regions.AdmitAsync(order) : answer;
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _joins);
+            try
+            {
+                return Interlocked.Increment(ref running.Value) > MaxJoinsAtOnce ? null : await ask();
+            }
+            finally
+            {
+                Interlocked.Decrement(ref running.Value);
+            }
         }
     }
 
@@ -208,7 +217,7 @@ internal sealed class GroupMember : IAsyncDisposable
             timer.Period = Link.IsLeaderKnown ? TickInterval : TickInterval / 4;
             try
             {
-                Regions.Tick(StateOf, _ending.Token);
+                Regions.Tick(IsStranger, _ending.Token);
                 await Replica.TickAsync(Link.IsLeaderKnown, StateOf);
                 if (_addresses.Entries is var entries && entries != saved)
                     (Directory.Addresses, saved) = (entries, entries);

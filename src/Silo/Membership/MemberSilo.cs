@@ -1,6 +1,7 @@
 using System.Net.Security;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Trust;
@@ -14,6 +15,9 @@ internal static class MemberSilo
 {
     /// <summary>No node can have this name. A node with it as its only bootstrap node never creates a database.</summary>
     private const string Nobody = "(the first node)";
+
+    /// <summary>An older catalog may lack nodes that have joined since, and through which alone the meta range can be reached.</summary>
+    private static readonly TimeSpan CurrentFor = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Completes the plan of a node. The founder is the only bootstrap node, and only until it has created the database. If it comes back with an empty disk,
@@ -46,6 +50,7 @@ internal static class MemberSilo
         {
             var meta = services.GetRequiredService<MetaCache>();
             member.StateOf = node => meta.Current?.FindNode(node)?.State;
+            member.IsStranger = node => member.StateOf(node) is { } state ? state == NodeState.Removed : meta.Age < CurrentFor;
             return Task.CompletedTask;
         });
         silo.Configure<ClusterMembershipOptions>(options => options.UseLivenessGossip = false); // the leader tells every change

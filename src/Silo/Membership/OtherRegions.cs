@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using GrainDb.Grains.Links;
-using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Membership.Wire;
 
@@ -48,11 +47,11 @@ internal sealed class OtherRegions(
     }
 
     /// <summary>Takes note of the address book, and begins the exchanges that are due. One caller at a time.</summary>
-    /// <param name="stateOf">A node's state in the database; null if this node does not know it.</param>
+    /// <param name="isStranger">Whether a node is known to be no part of the database.</param>
     /// <param name="ending">The process ends.</param>
-    public void Tick(Func<string, NodeState?> stateOf, CancellationToken ending)
+    public void Tick(Func<string, bool> isStranger, CancellationToken ending)
     {
-        NodeAddress[] far = [.. addresses.Entries.Where(entry => addresses.IsFar(entry.Region) && stateOf(entry.Node) != NodeState.Removed)];
+        NodeAddress[] far = [.. addresses.Entries.Where(entry => addresses.IsFar(entry.Region) && !isStranger(entry.Node))];
         if (!far.SequenceEqual(_far))
             (_far, _nodes) = (far, far.ToFrozenDictionary(entry => entry.Node, entry => entry.Region!, StringComparer.Ordinal));
         if (far.Length == 0)

@@ -44,6 +44,23 @@ public sealed class LinkTests
         Assert.Equal("3", await us.Http.GetStringAsync("/v1/kv/default/k", Token));
     }
 
+    [LongFact]
+    public async Task A_node_that_starts_in_a_cut_gets_the_catalog_that_it_missed_from_its_region()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Patience = Hanging.Limit });
+        var (us1, us3) = (cluster.Nodes[3], cluster.Nodes[5]);
+        foreach (var node in cluster.Nodes)
+            node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        await cluster.KillAsync(us3);
+        (await us1.Http.PutAsJsonAsync("/v1/keyspaces/late", new { regions = new { home = "us" } }, Token)).EnsureSuccessStatusCode();
+        (await us1.Http.PutAsync("/v1/kv/late/k", new StringContent("1"), Token)).EnsureSuccessStatusCode();
+
+        await cluster.CutRegionAsync("us");
+        await cluster.RestartAsync(us3);
+
+        Assert.Equal("1", await us3.Http.GetStringAsync("/v1/kv/late/k", Token));
+    }
+
     private static async Task<string?> CodeOfAsync(Task<HttpResponseMessage> request)
     {
         using var answer = await request;
