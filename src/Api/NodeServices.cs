@@ -22,7 +22,7 @@ internal static class NodeServices
     [
         typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
         typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
-        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups), typeof(IRegions),
+        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups), typeof(IFailover), typeof(IRegions),
     ];
 
     public static void AddServicesOfNode(this IServiceCollection services, IServiceProvider node)

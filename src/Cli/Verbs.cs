@@ -65,6 +65,7 @@ public static class Verbs
         new StatusVerb(),
         new RingVerb(),
         new RegionsVerb(),
+        new FailoverVerb(),
         new PlanVerb(),
         new DrainVerb(),
         new Command("keyspace", "Create keyspaces, and choose their regions.\nExample: graindb keyspace create orders") { new CreateKeyspaceVerb(), new MoveKeyspaceVerb() },

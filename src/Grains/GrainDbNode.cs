@@ -7,6 +7,7 @@ using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
+using GrainDb.Grains.Failover;
 using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Maintenance;
 using GrainDb.Grains.Meta;
@@ -97,6 +98,7 @@ public static class GrainDbNode
         services.AddEventual();
         services.AddSagas();
         services.AddBackups();
+        services.AddFailover();
         services.AddOrders(node.SagaHttp);
         services.AddSingleton<ReplicaTransport>();
         services.AddSingleton<StateLoading>();

@@ -31,6 +31,13 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
     public Task A_drain_that_would_lose_replicas_is_refused() => _user.FailsAsync(3, "would_lose_replicas", "drain", _node);
 
     [Theory]
+    [InlineData(2, "--to", "failover eu")]
+    [InlineData(2, "needs --force", "failover eu --to us --accept-loss-after 0000000003e80001")]
+    [InlineData(3, "region_not_found", "failover eu --to us")]
+    [InlineData(3, "region_not_found", "failover eu --to us --force")]
+    public Task A_failover_without_its_regions_is_refused(int exitCode, string message, string line) => _user.FailsAsync(exitCode, message, line.Split(' '));
+
+    [Theory]
     [InlineData("plan", "Give changes")]
     [InlineData("plan --remove a --commit 1", "--commit alone")]
     [InlineData("plan --weight a=1,5", "like node1=1.5")]

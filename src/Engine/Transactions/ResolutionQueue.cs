@@ -59,12 +59,20 @@ public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failur
     /// <summary>Gives up all unconfirmed decisions, because the node stops.</summary>
     public void Stop()
     {
+        lock (_gate)
+            _isStopped = true;
+        DropAll();
+    }
+
+    /// <summary>Gives up all unconfirmed decisions, as a crash would. A call that is under way may still deliver some.</summary>
+    public void DropAll()
+    {
         List<Waiting> given;
         lock (_gate)
         {
-            _isStopped = true;
             given = [.. _ranges.Values.SelectMany(range => range.Values)];
-            _ranges.Clear();
+            foreach (var queue in _ranges.Values)
+                queue.Clear();
             _waiting = 0;
         }
 
@@ -128,6 +136,7 @@ public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failur
             {
                 if (_isStopped)
                     return;
+                batch = Array.FindAll(batch, waiting => queue.GetValueOrDefault(waiting.Resolution.Transaction) == waiting); // the others were dropped
                 foreach (var waiting in batch)
                     queue.Remove(waiting.Resolution.Transaction);
                 _waiting -= batch.Length;

@@ -78,12 +78,12 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
     {
         var incarnation = IncarnationOf(map);
         var restored = map.Keyspace.RestoredTo.IsZero ? Timestamp.Zero : map.Keyspace.CreatedAt;
-        clock.TryReceive(restored);
+        clock.TryReceive(Timestamp.Later(restored, map.Keyspace.FailedOverAt));
         begin = query.From ?? new(clock.Now(), Delivered: 0, incarnation);
         if (begin.Timestamp < restored)
             return Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{query.Keyspace}' was restored from a backup after this position, so read the keyspace again");
-        if (begin.Incarnation != 0 && begin.Incarnation != incarnation)
-            return OtherKeyspace(query.Keyspace);
+        if (WhyNotContinue(map, begin) is { } gone)
+            return gone;
         if (!clock.TryReceive(begin.Timestamp))
             return Failure.NotApplied(ErrorCode.InvalidRequest, $"{begin.Timestamp} is in the future; start at a cursor that a feed returned, or at the present");
         begin = begin with { Incarnation = incarnation };
@@ -92,11 +92,24 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
 
     /// <summary>
     /// Identifies a keyspace among those that had the same name. Its first range works as an id: range ids are never used again, and a split leaves the lower
-    /// part its id.
+    /// part its id. After a forced failover the timestamp of that is the id, because the old home went on giving out positions.
     /// </summary>
-    public static long IncarnationOf(KeyspaceMap map) => map.Ranges[0].Id.Value;
+    public static long IncarnationOf(KeyspaceMap map) => map.Failovers is [.., var last] ? (long)last.SwitchedAt.Value : map.Ranges[0].Id.Value;
 
-    public static Failure OtherKeyspace(string keyspace) =>
+    /// <summary>Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost writes. Null if it can.</summary>
+    public static Failure? WhyNotContinue(KeyspaceMap map, FeedPosition position)
+    {
+        if (position.Incarnation == IncarnationOf(map))
+            return null;
+        var later = map.Failovers.Where(failover => position.Incarnation == 0 ? position.Timestamp <= failover.SwitchedAt : position.Incarnation < (long)failover.SwitchedAt.Value).ToList();
+        if (position.Incarnation != 0 && (later.Count == 0 || position.Timestamp < map.Keyspace.CreatedAt))
+            return OtherKeyspace(map.Keyspace.Name);
+        return later.Find(failover => position.Timestamp > failover.UpTo) is { } lost
+            ? Failure.NotApplied(ErrorCode.CursorCompacted, $"a forced failover took the writes after {lost.UpTo} from keyspace '{map.Keyspace.Name}', so read the keyspace again")
+            : null;
+    }
+
+    private static Failure OtherKeyspace(string keyspace) =>
         Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{keyspace}' was deleted and created again: this cursor cannot continue, so read the keyspace again");
 
     private static ChangeFeedOpening Failed(Failure failure) => new(failure, null);

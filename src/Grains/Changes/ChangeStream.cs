@@ -152,13 +152,13 @@ internal sealed class ChangeStream : IChangeStream
             if (_generation != generation || _closed || _end is not null)
                 return;
             var position = generation.Merger.Position;
-            if (ChangeFeed.IncarnationOf(map) != position.Incarnation)
+            if (ChangeFeed.WhyNotContinue(map, position) is { } gone)
             {
-                _end = ChangeFeed.OtherKeyspace(_query.Keyspace);
+                _end = gone;
             }
             else
             {
-                _generation = NewGeneration(map, position);
+                _generation = NewGeneration(map, position with { Incarnation = ChangeFeed.IncarnationOf(map) });
                 _generation.Start(generation.Ended);
             }
         }

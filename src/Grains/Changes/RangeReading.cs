@@ -32,7 +32,7 @@ internal sealed class RangeReading(StreamGeneration owner, int index, RangeDescr
             {
                 if (snapshot.FindActive(range.Keyspace) is not { } map)
                     return new(RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{range.Keyspace}'")));
-                if (snapshot.FindRange(range.Id) is { } known && HasSameBounds(known))
+                if (snapshot.FindRange(range.Id) is { } known && HasSameBounds(known) && map.Keyspace.FailedOverAt == owner.Map.Keyspace.FailedOverAt)
                     return calls.Leader(range.Id).ChangesAsync(request with { Generation = known.Generation, Wait = WaitOf(budget, wait) }, cancellationToken);
                 moved = map;
                 return new(RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.Internal, "the keyspace's ranges have changed")));

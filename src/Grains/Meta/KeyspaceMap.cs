@@ -25,6 +25,9 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     /// <summary>Clients see it only when it is active.</summary>
     public KeyspaceState State { get; }
 
+    /// <summary>The forced failovers that replaced ranges of it, oldest first.</summary>
+    public IReadOnlyList<FailoverRow> Failovers { get; init; } = [];
+
     /// <summary>Whether it is being deleted.</summary>
     public bool IsGoing => State is KeyspaceState.Deleting or KeyspaceState.Closed;
 

@@ -118,6 +118,8 @@ internal static class MetaRows
     public const string SplitPrefix = "split/";
     public const string ApiKeyPrefix = "apikey/";
     public const string BackupJobPrefix = "backup/";
+    public const string FailoverPrefix = "failover/";
+    public const string SuccessionPrefix = "succeeded/";
     public const string BalancerKey = "balancer";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
@@ -129,6 +131,10 @@ internal static class MetaRows
     public static string MoveKey(RangeId range) => MovePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
     public static string SplitKey(RangeId range) => SplitPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+
+    public static string SuccessionKey(RangeId range) => SuccessionPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+
+    public static string FailoverKey(string id) => FailoverPrefix + id;
 
     public static string BackupJobKey(string id) => BackupJobPrefix + id;
 
@@ -159,4 +165,6 @@ internal static class MetaRows
 [JsonSerializable(typeof(OperationRow))]
 [JsonSerializable(typeof(BalancerRow))]
 [JsonSerializable(typeof(PlanRow))]
+[JsonSerializable(typeof(FailoverRow))]
+[JsonSerializable(typeof(SuccessionRow))]
 internal sealed partial class MetaRowsJson : JsonSerializerContext;

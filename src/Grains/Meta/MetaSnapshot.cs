@@ -19,6 +19,7 @@ internal sealed class MetaSnapshot
     private readonly FrozenDictionary<RangeId, MoveRow> _moves;
     private readonly FrozenDictionary<RangeId, SplitRow> _splits;
     private readonly FrozenDictionary<RangeId, SplitRow> _splitsByNew;
+    private readonly FrozenDictionary<RangeId, SuccessionRow> _successions;
 
     private MetaSnapshot(Timestamp version, CatalogRow catalog, Rows rows)
     {
@@ -36,8 +37,11 @@ internal sealed class MetaSnapshot
         Plans = rows.Plans;
         Balancer = rows.Balancer;
         Lost = (rows.Balancer?.Lost ?? []).ToFrozenSet(StringComparer.Ordinal);
+        Failovers = [.. rows.Failovers.OrderBy(failover => failover.SwitchedAt)];
+        _successions = rows.Successions.ToFrozenDictionary(succession => succession.Range.Id);
+        HasReaders = ranges.Exists(range => range.Readers is not null);
         var byKeyspace = ranges.ToLookup(range => range.Keyspace);
-        _keyspaces = keyspaces.ToFrozenDictionary(row => row.Keyspace.Name, row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name]));
+        _keyspaces = keyspaces.ToFrozenDictionary(row => row.Keyspace.Name, row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name]) { Failovers = FailoversOf(row.Keyspace) });
         _ranges = ranges.ToFrozenDictionary(range => range.Id);
         _moves = rows.Moves.Where(move => _ranges.ContainsKey(move.Range)).ToFrozenDictionary(move => move.Range);
         _splits = rows.Splits.ToFrozenDictionary(split => split.Range);
@@ -73,6 +77,10 @@ internal sealed class MetaSnapshot
         public List<OperationRow> Operations { get; } = [];
 
         public List<PlanRow> Plans { get; } = [];
+
+        public List<FailoverRow> Failovers { get; } = [];
+
+        public List<SuccessionRow> Successions { get; } = [];
 
         public BalancerRow? Balancer { get; set; }
     }
@@ -149,6 +157,27 @@ internal sealed class MetaSnapshot
 
     /// <summary>Where the range should be; null when it is there and has left nothing behind.</summary>
     public MoveRow? FindMove(RangeId range) => _moves.GetValueOrDefault(range);
+
+    /// <summary>Forced failovers, oldest first.</summary>
+    public IReadOnlyList<FailoverRow> Failovers { get; }
+
+    /// <summary>Ranges that forced failovers replaced. They are not among <see cref="Ranges"/>.</summary>
+    public IEnumerable<SuccessionRow> Successions => _successions.Values;
+
+    /// <summary>Whether any range has a reader, from which a forced failover could begin.</summary>
+    public bool HasReaders { get; }
+
+    public FailoverRow FindFailover(string id) => Failovers.First(failover => failover.Id == id);
+
+    /// <summary>What replaced a range; null if nothing did.</summary>
+    public SuccessionRow? FindSuccession(RangeId range) => _successions.GetValueOrDefault(range);
+
+    /// <summary>The range that answers for the transactions of a range: itself, or its last successor. Null if that is deleted.</summary>
+    public RangeDescriptor? FindHeir(RangeId range) => FindSuccession(range) is { } succession ? FindHeir(succession.Successor) : FindRange(range);
+
+    private FailoverRow[] FailoversOf(KeyspaceDescriptor keyspace) => keyspace.FailedOverAt.IsZero
+        ? []
+        : [.. Failovers.Where(failover => failover.SwitchedAt > keyspace.CreatedAt && failover.Keyspaces.Contains(keyspace.Name, StringComparer.Ordinal))];
 
     public BackupJob? FindJob(string id) => BackupJobs.FirstOrDefault(row => row.Job.Id == id)?.Job;
 
@@ -245,6 +274,12 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.OperationPrefix:
                     known.Operations.Add(MetaRows.Decode<OperationRow>(row.Value));
+                    break;
+                case MetaRows.FailoverPrefix:
+                    known.Failovers.Add(MetaRows.Decode<FailoverRow>(row.Value));
+                    break;
+                case MetaRows.SuccessionPrefix:
+                    known.Successions.Add(MetaRows.Decode<SuccessionRow>(row.Value));
                     break;
                 case MetaRows.PlanPrefix:
                     known.Plans.Add(MetaRows.Decode<PlanRow>(row.Value));

@@ -38,6 +38,11 @@ internal static class SystemKeyspaces
 
     public static KeyspaceDescriptor AuditKeyspace { get; } = new() { Name = Audit, Partitioning = KeyspacePartitioning.Range, Partitions = 1 };
 
+    /// <summary>Writes that forced failovers lost. A database has it only from the first of them on.</summary>
+    public const string Lost = "system.lost";
+
+    public static KeyspaceDescriptor LostKeyspace { get; } = new() { Name = Lost, Partitioning = KeyspacePartitioning.Range, Partitions = 1, Retention = KeyspaceLimits.MinRetention };
+
     public static KeyspaceDescriptor MetaKeyspace { get; } = new() { Name = Meta };
 
     public static KeyspaceDescriptor DefaultKeyspace { get; } = new() { Name = Default };

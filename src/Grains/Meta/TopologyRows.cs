@@ -67,6 +67,10 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     /// <summary>The first of its moves as they ended; null while it runs, when <see cref="MoveRow"/> has them.</summary>
     public MoveView[]? Moves { get; init; }
 
+    /// <summary>What a forced failover leaves undone; null for other operations.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Warnings { get; init; }
+
     /// <summary>Whether it is done when its node is empty, whichever operation moves the ranges.</summary>
     public bool Empties => Kind is OperationKind.Drain or OperationKind.Decommission;
 

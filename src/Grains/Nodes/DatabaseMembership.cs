@@ -254,8 +254,11 @@ internal sealed class DatabaseMembership(
     {
         foreach (var range in storage.KnownRanges())
         {
-            if (range != RangeId.Meta && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindRange(range) is null)
+            if (range != RangeId.Meta && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindRange(range) is null
+                && (snapshot.FindSuccession(range) is null || storage.FindReplica(range) is null)) // a failover lists its lost writes first
+            {
                 await ForgetAsync(range);
+            }
         }
     }
 }

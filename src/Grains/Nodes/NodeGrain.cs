@@ -1,5 +1,6 @@
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
+using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -10,6 +11,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 using Orleans.Concurrency;
@@ -32,6 +34,7 @@ internal sealed class NodeGrain(
     AcceptorCalls calls,
     NodeHints hints,
     ConflictSearch conflicts,
+    FailoverSurveys surveys,
     ClockWatch clocks,
     LiveNodes live,
     CatalogFile catalog,
@@ -100,6 +103,10 @@ internal sealed class NodeGrain(
     public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report());
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
+
+    public Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) => Task.Run(() => surveys.SurveyReadersAsync(survey));
+
+    public Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => Task.Run(() => surveys.SurveyLossAsync(survey));
 
     public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
 

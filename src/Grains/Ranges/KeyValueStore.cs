@@ -16,7 +16,8 @@ namespace GrainDb.Grains.Ranges;
 /// node is asked directly first; everything else, and every second attempt, goes through <see cref="RangeCalls"/>.
 /// </summary>
 internal sealed class KeyValueStore(
-    NodeOptions node, MetaCache meta, LocalRanges local, RangeCalls calls, ReadRouting routing, HybridLogicalClock clock, TimeProvider time) : IKeyValueStore
+    NodeOptions node, MetaCache meta, LocalRanges local, RangeCalls calls, ReadRouting routing, FailoverFence failovers, HybridLogicalClock clock, TimeProvider time)
+    : IKeyValueStore
 {
     public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -151,7 +152,7 @@ internal sealed class KeyValueStore(
         clock.TryReceive(consistency.Seen);
         return calls.RunAsync(
             snapshot => snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
-                : FamilyFailure(map) is { } failure ? new(ScanResult.Failed(failure))
+                : (FamilyFailure(map) ?? failovers.WhyLost(snapshot, map, query.AsOf)) is { } failure ? new(ScanResult.Failed(failure))
                 : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, consistency)
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf) ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
                 : new ScanPlan(map, query, consistency, clock, node.Name).RunAsync(routing),

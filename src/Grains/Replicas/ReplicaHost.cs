@@ -53,7 +53,10 @@ internal sealed class ReplicaHost(
     /// <returns>The replica; or null, and whether it will never be there again.</returns>
     public ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> FindAsync(RangeId range, Guid replica, bool byLeader)
     {
-        if (FindSlot(range) is { Acceptor: { } open, Life.BrokenReason: null })
+        var slot = FindSlot(range);
+        if (byLeader && slot is not null && Volatile.Read(ref slot.FrozenUntil) is > 0 and var until && Time.GetTimestamp() < until)
+            return new((null, false));
+        if (slot is { Acceptor: { } open, Life.BrokenReason: null })
             return new(open.Id == replica ? (open, false) : (null, true));
         return Storage.FindReplica(range) is { IsEventual: false } entry && entry.Id == replica ? OpenAsync(SlotOf(range), byLeader) : new((null, true));
     }
@@ -61,6 +64,15 @@ internal sealed class ReplicaHost(
     /// <summary>This node's replica, whichever it is, opened where it is idle; null when there is none that can be used.</summary>
     public async ValueTask<ReplicaAcceptor?> FindAsync(RangeId range) =>
         Storage.FindReplica(range) is { IsOpened: true, IsEventual: false } entry ? (await FindAsync(range, entry.Id, byLeader: false)).Acceptor : null;
+
+    /// <summary>Keeps records and snapshots away from a replica for a time, which may be infinite. It is never shortened, but a restart ends it.</summary>
+    public void Freeze(RangeId range, TimeSpan span)
+    {
+        var until = span == Timeout.InfiniteTimeSpan ? long.MaxValue : Time.GetTimestamp() + (long)(span.TotalSeconds * Time.TimestampFrequency);
+        ref var frozen = ref SlotOf(range).FrozenUntil;
+        for (var known = Volatile.Read(ref frozen); known < until; known = Volatile.Read(ref frozen))
+            Interlocked.CompareExchange(ref frozen, until, known);
+    }
 
     /// <summary>This node's replica where it is in memory; null where it is not.</summary>
     public ReplicaAcceptor? FindOpen(RangeId range) => FindSlot(range)?.Acceptor;

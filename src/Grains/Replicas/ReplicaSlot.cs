@@ -23,6 +23,9 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// <summary>What the replica granted since the process began; outlives its closing. In the turn.</summary>
     public (Guid Replica, LeaseMemory Memory)? Leases;
 
+    /// <summary>Until when the replica takes nothing from a leader, as a timestamp of the time provider; zero if it does. Interlocked.</summary>
+    public long FrozenUntil;
+
     public RangeReplica? Replica => Acceptor?.Replica;
 
     public override ILoggedReplica? Logged => Replica;

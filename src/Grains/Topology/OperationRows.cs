@@ -91,6 +91,8 @@ internal static class OperationRows
     {
         OperationKind.Decommission => snapshot.FindNode(operation.Node!) is null or { State: NodeState.Removed },
         OperationKind.Drain => !Holds(snapshot, operation.Node!),
+        OperationKind.Failover when snapshot.Failovers.Any(forced => forced.Id == operation.Id) =>
+            snapshot.Successions.All(succession => succession.Failover != operation.Id || snapshot.FindMove(succession.Successor) is not { IsReached: false }),
         OperationKind.Regions or OperationKind.Failover => RuleProgress.IsDone(snapshot, operation),
         _ => snapshot.Balancer is not { IsPartial: true } && snapshot.Moves.All(move => move.Operation != operation.Id || move.IsReached),
     };
@@ -122,7 +124,7 @@ internal static class OperationRows
             moves,
             isOver ? operation.Forecast : moves.Sum(move => move.Bytes ?? 0),
             isOver ? operation.Moved : moves.Sum(move => move.Moved ?? 0),
-            isOver ? null : waitingFor);
+            isOver ? null : waitingFor) { Warnings = operation.Warnings };
     }
 
     /// <summary>The range with its replicas in the order of a target; those that the target does not name come last.</summary>

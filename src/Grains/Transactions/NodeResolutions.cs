@@ -32,5 +32,8 @@ internal sealed class NodeResolutions : IResolutions, ILifecycleParticipant<ISil
 
     public Task<bool> ResolveAsync(Resolution resolution, IReadOnlyList<RangeId> participants) => _queue.ResolveAsync(resolution, participants);
 
+    /// <inheritdoc cref="ResolutionQueue.DropAll"/>
+    public void DropAll() => _queue.DropAll();
+
     public void Settle(TransactionId transaction, RangeId anchor) => _queue.Settle(transaction, anchor);
 }

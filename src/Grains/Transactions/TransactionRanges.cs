@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>The ranges as this node reaches them: routes by its view of the meta range, and tries again as every request does (<see cref="RangeCalls"/>).</summary>
-internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls) : ITransactionRanges
+internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence) : ITransactionRanges
 {
     public async ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(string keyspace, TimeSpan timeout, CancellationToken cancellationToken) =>
         await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
@@ -19,7 +19,8 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
         range => calls.Leader(range.Id).ReadAsync(request with { Generation = range.Generation }),
         isWrite: false,
         timeout,
-        cancellationToken);
+        cancellationToken,
+        request.Reader?.Transaction ?? default);
 
     public ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken) => RunAsync(
         snapshot => snapshot.FindActive(keyspace)?.Find(key.Span),
@@ -33,7 +34,8 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
         range => ScanAsync(range, request),
         isWrite: false,
         timeout,
-        cancellationToken);
+        cancellationToken,
+        request.Reader?.Transaction ?? default);
 
     public async ValueTask<Failure?> RefreshAsync(RangeId range, RangeRefresh request, TimeSpan timeout, CancellationToken cancellationToken) => await RunAsync(
         snapshot => snapshot.FindRange(range),
@@ -47,23 +49,28 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
         found => calls.Leader(range).CommitAsync(request with { Work = request.Work with { Generation = found.Generation } }),
         isWrite: true,
         timeout,
-        CancellationToken.None);
+        CancellationToken.None,
+        request.Work.Transaction,
+        isShared: request.Others.Length > 0);
 
     public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) => RunAsync(
         snapshot => snapshot.FindRange(range),
         found => calls.Leader(range).PrepareAsync(request with { Work = request.Work with { Generation = found.Generation } }),
         isWrite: true,
         timeout,
-        CancellationToken.None);
+        CancellationToken.None,
+        request.Work.Transaction,
+        isShared: true);
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
     {
         var decision = await RunAsync(
-            snapshot => snapshot.FindRange(range),
-            _ => calls.Leader(range).DecideAsync(request),
+            snapshot => snapshot.FindHeir(range),
+            heir => calls.Leader(heir.Id).DecideAsync(request),
             isWrite: true,
             timeout,
-            CancellationToken.None);
+            CancellationToken.None,
+            isShared: true);
         return decision.Failure is not null && request.IsPrepared && IsGone(range) ? new RangeDecision { Outcome = Timestamp.Zero } : decision;
     }
 
@@ -71,16 +78,17 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
     public async ValueTask<Failure?> ResolveAsync(RangeId range, Resolution[] resolutions, TimeSpan timeout)
     {
         var failure = await RunAsync(
-            snapshot => snapshot.FindRange(range),
-            _ => calls.Leader(range).ResolveAsync(resolutions),
+            snapshot => snapshot.FindHeir(range),
+            heir => calls.Leader(heir.Id).ResolveAsync(resolutions),
             isWrite: true,
             timeout,
-            CancellationToken.None);
+            CancellationToken.None,
+            isShared: true);
         return failure is not null && IsGone(range) ? null : failure;
     }
 
     /// <summary>Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.</summary>
-    private bool IsGone(RangeId range) => meta.Current is { } snapshot && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindRange(range) is null;
+    private bool IsGone(RangeId range) => meta.Current is { } snapshot && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindHeir(range) is null;
 
     private async ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request)
     {
@@ -99,11 +107,16 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
         Func<RangeDescriptor, ValueTask<T>> ask,
         bool isWrite,
         TimeSpan timeout,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        TransactionId transaction = default,
+        bool isShared = false)
         where T : IFailable<T>? => timeout <= TimeSpan.Zero
         ? new(T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left")))
         : calls.RunAsync(
-            snapshot => route(snapshot) is { } range ? ask(range) : new(T.Failed(NoRange)),
+            snapshot => fence.WhyOutdated(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
+                : route(snapshot) is not { } range ? new(T.Failed(NoRange))
+                : isShared && fence.WhyNotShare(snapshot, range) is { } unsure ? new(T.Failed(unsure))
+                : ask(range),
             isWrite,
             waitsForLeader: true,
             timeout,

@@ -1,6 +1,7 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
@@ -87,6 +88,14 @@ public interface INodeGrain : IGrainWithStringKey
     /// <summary>Tells the sizes of this node's replicas. Does not open idle ones.</summary>
     [Alias("measure"), ResponseTimeout("00:00:05")]
     Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);
+
+    /// <summary>Tells the snapshots of this node's readers of some ranges. Opens idle ones, and leaves out those without a complete snapshot.</summary>
+    [Alias("survey-readers"), ResponseTimeout("00:01:00")]
+    Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) => throw new NotSupportedException();
+
+    /// <summary>Tells what this node knows of the writes that a forced failover would lose.</summary>
+    [Alias("survey-loss"), ResponseTimeout("00:01:00")]
+    Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => throw new NotSupportedException();
 
     /// <summary>Refreshes the node's view of the meta range. After it returns, the node acts on every change that was made before the call.</summary>
     /// <exception cref="GrainDbException">The node cannot read the meta range.</exception>

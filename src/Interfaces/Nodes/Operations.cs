@@ -88,6 +88,10 @@ public sealed record OperationView(
     /// <summary>About how long the moves that are not done still take, if clients do not slow them down; null when it has ended, or waits for something.</summary>
     public double? SecondsLeft { get; init; }
 
+    /// <summary>What a forced failover leaves undone; null for other operations.</summary>
+    [System.Text.Json.Serialization.JsonIgnore(Condition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Warnings { get; init; }
+
     /// <summary>The id of the operation that shows the split from which a range came.</summary>
     public static string IdOfSplit(Ranges.RangeId newRange) => $"split-{newRange}";
 }

@@ -56,7 +56,8 @@ internal sealed class FakeRanges
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
-        Keys = new KeyValueStore(options, Cache, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Clock, Time);
+        Fence = new FailoverFence(options, Cache, Clock);
+        Keys = new KeyValueStore(options, Cache, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Fence, Clock, Time);
     }
 
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
@@ -64,6 +65,8 @@ internal sealed class FakeRanges
     public HybridLogicalClock Clock { get; }
 
     public KeyValueStore Keys { get; }
+
+    public FailoverFence Fence { get; }
 
     public ChangeFeed Feed { get; }
 

@@ -79,7 +79,7 @@ public sealed class MetaElectionTests
     [Fact]
     public async Task Transactions_are_told_so_by_nobody_else_either()
     {
-        var ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls);
+        var ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence);
         Task<IKeyspaceRoutes?> FindAsync(string keyspace) => ranges.FindKeyspaceAsync(keyspace, Budget, TestContext.Current.CancellationToken).AsTask();
 
         Assert.Null(await _ranges.PassTimeAsync(FindAsync("never")));

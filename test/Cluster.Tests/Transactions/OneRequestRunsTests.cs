@@ -55,7 +55,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         _ranges.Leader(FakeRanges.Left).Transacts = _leader.TransactAsync;
         var context = new CoordinatorContext
         {
-            Ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls),
+            Ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence),
             Resolutions = new DirectResolutions(_leader),
             Clock = _clock,
             Time = TimeProvider.System,

@@ -34,6 +34,22 @@ public sealed class ResolutionQueueTests
     }
 
     [Fact]
+    public void Dropped_decisions_are_not_confirmed_and_not_sent_again()
+    {
+        var sent = _queue.ResolveAsync(Decision(1), [new(1)]);
+        var waiting = _queue.ResolveAsync(Decision(2), [new(1)]);
+
+        _queue.DropAll();
+        var later = _queue.ResolveAsync(Decision(3), [new(1)]);
+        _calls[0].Answer.SetResult(null);
+
+        Assert.Equal((false, false, 1), (sent.Answered(), waiting.Answered(), _queue.Count));
+        Assert.Equal([Decision(3)], _calls[1].Resolutions);
+        _calls[1].Answer.SetResult(null);
+        Assert.True(later.Answered());
+    }
+
+    [Fact]
     public void What_comes_while_a_range_is_called_goes_together_in_the_next_call()
     {
         var first = _queue.ResolveAsync(Decision(1), [new(1)]);

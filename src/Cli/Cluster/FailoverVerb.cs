@@ -1,0 +1,63 @@
+using System.CommandLine;
+using System.Text.Json;
+using GrainDb.Cli.Printing;
+using GrainDb.Cli.Running;
+
+namespace GrainDb.Cli.Cluster;
+
+internal sealed class FailoverVerb : Verb
+{
+    private readonly Argument<string> _region = new("REGION") { Description = "The old home." };
+    private readonly Option<string> _to = OptionTypes.Text("--to", "REGION", "The new home. Required.");
+    private readonly Option<string> _keyspace = OptionTypes.Text("--keyspace", "NAME", "Only this keyspace.");
+    private readonly Option<bool> _force = OptionTypes.Flag("--force", "The region is lost. Shows what a failover would lose.");
+    private readonly Option<string> _acceptLoss = OptionTypes.Text("--accept-loss-after", "TIMESTAMP", "With --force: fail over, and lose all later writes.");
+    private readonly Option<bool> _noWait = Operations.NoWaitOption();
+
+    public FailoverVerb()
+        : base("failover", """
+            Give the keyspaces of a region another home.
+            Without --force both regions must answer, and nothing is lost.
+            Example: graindb failover eu --to us
+            """)
+    {
+        Add(_region);
+        Add(_to);
+        Add(_keyspace);
+        Add(_force);
+        Add(_acceptLoss);
+        Add(_noWait);
+    }
+
+    protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
+    {
+        var (isForced, acceptLossAfter) = (context.Get(_force), context.Get(_acceptLoss));
+        if (!isForced && acceptLossAfter is not null)
+            throw new VerbException("--accept-loss-after needs --force.");
+        var to = context.Get(_to) ?? throw new VerbException("Name the new home with --to.");
+        var body = new { mode = isForced ? "forced" : "planned", to, keyspace = context.Get(_keyspace), acceptLossAfter };
+        var answer = await context.Connection.ChangeAsync(HttpMethod.Post, $"/v1/regions/{Uri.EscapeDataString(context.Get(_region))}/failover", body, cancellationToken);
+        if (!isForced || acceptLossAfter is not null)
+            return await Operations.FollowAsync(context, answer.Text("id"), answer, !context.Get(_noWait), cancellationToken);
+        if (context.Output.IsJson)
+            context.Output.Json(answer);
+        else
+            Print(context.Output, answer);
+        return ExitCode.Success;
+    }
+
+    private static void Print(Output output, JsonElement preview)
+    {
+        using (var table = output.Table("KEYSPACE", "RANGES", "KNOWN LOST WRITES"))
+        {
+            foreach (var keyspace in preview.Items("keyspaces"))
+                table.Add(keyspace.Text("name"), keyspace.Text("ranges"), keyspace.Text("knownLostWrites"));
+        }
+
+        output.Line();
+        output.Line($"All writes after {preview.Text("at")} would be lost, and {Shown.Count(preview.Items("tornTransactions").Count, "known transaction")} torn. --json has the details.");
+        foreach (var warning in preview.Items("warnings"))
+            output.Line(warning.GetString()!);
+        output.Line($"To fail over, add --accept-loss-after {preview.Text("acceptLossAfter")}.");
+    }
+}

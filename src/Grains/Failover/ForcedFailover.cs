@@ -1,0 +1,148 @@
+using GrainDb.Engine.Failover;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Regions;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Failover;
+
+/// <summary>
+/// Previews and begins forced failovers. It asks the readers how far they have come, and replaces all ranges in one write of the meta range. Each node does the rest
+/// from those rows (<see cref="FailoverCare"/>), whatever becomes of this one.
+/// </summary>
+internal sealed class ForcedFailover(
+    MetaCache view, MetaRequests meta, LiveNodes live, IGrainFactory grains, HybridLogicalClock clock, TimeProvider time, ILogger<ForcedFailover> logger)
+{
+    /// <summary>Torn transactions that a preview names.</summary>
+    private const int MaxTorn = 1000;
+
+    /// <summary>The old home may have sent a decision to another range a little later than its last record to a reader.</summary>
+    private static readonly TimeSpan DecisionLead = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long the answer waits for the nodes to see the switch.</summary>
+    private static readonly TimeSpan RefreshPatience = TimeSpan.FromSeconds(2);
+
+    public async Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken)
+    {
+        var (snapshot, plan) = await PlanAsync(request, cancellationToken);
+        var choice = await SurveyAsync(plan, freezes: false, cancellationToken);
+        var sources = FindSources(plan, choice, choice.Newest, request);
+        var surveys = live.Names().Where(name => !plan.IsInOldHome(name)).Union(sources.Select(source => source.Reader.Node), StringComparer.Ordinal).Select(name => (
+            Node: name,
+            Survey: new LossSurvey(
+                [.. sources.Select(source => source.Range)],
+                [.. sources.Where(source => source.Reader.Node == name).Select(source => snapshot.FindRange(source.Range)!)],
+                choice.Newest,
+                choice.Known.Add(DecisionLead)))).ToList();
+        var losses = await Task.WhenAll(surveys.Select(asked => AskAsync(asked.Node, node => node.SurveyLossAsync(asked.Survey), cancellationToken)));
+        var torn = LaterWrites.FindTorn(losses.SelectMany(loss => loss.Parts)).ToList();
+        var keyspaces = surveys.Zip(losses)
+            .SelectMany(answered => answered.First.Survey.Readers.Zip(answered.Second.Counts))
+            .GroupBy(range => range.First.Keyspace, range => range.Second, StringComparer.Ordinal)
+            .Select(counts => new FailoverKeyspace(counts.Key, counts.Count(), counts.Sum()));
+        return new FailoverPreview(
+            choice.Newest,
+            plan.MayStillServe,
+            [.. keyspaces.OrderBy(keyspace => keyspace.Name, StringComparer.Ordinal)],
+            [.. losses.SelectMany(loss => loss.First).OrderBy(lost => lost.Version).Take(FailoverSurveys.MaxNamed)],
+            [.. torn.Take(MaxTorn)],
+            plan.FindLeft(sources),
+            [.. WarnOfOldHome(plan, request), .. plan.FindWarnings(sources), .. torn.Count > MaxTorn ? [$"{torn.Count} transactions would be torn."] : Array.Empty<string>()]);
+    }
+
+    public async Task<OperationView> SwitchAsync(FailoverRequest request, Timestamp upTo, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (snapshot, plan) = await PlanAsync(request, cancellationToken);
+            var choice = await SurveyAsync(plan, freezes: false, cancellationToken);
+            if (choice.Newest.IsZero && FindDone(snapshot, request, upTo) is { } done)
+                return OperationRows.View(snapshot, done, waitingFor: null); // the same request again
+
+            // Only a request that can succeed stops the readers. They stop so that no new GC threshold passes the timestamp.
+            FindSources(plan, choice, upTo, request);
+            choice = await SurveyAsync(plan, freezes: true, cancellationToken);
+            var sources = FindSources(plan, choice, upTo, request);
+            var operation = new OperationRow(Guid.NewGuid().ToString("N"), OperationKind.Failover, Node: null, time.GetUtcNow())
+            {
+                Keyspace = request.Keyspace,
+                Warnings = [.. plan.FindWarnings(sources)],
+            };
+            clock.TryReceive(snapshot.Version);
+            var switchedAt = Timestamp.Later(clock.Now(), Timestamp.Later(choice.Known, snapshot.Failovers is [.., var last] ? last.SwitchedAt : default).Next);
+            var (catalog, rows) = plan.Switch(operation, sources, upTo, switchedAt, name => live.Find(name) is not null);
+            if (!await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
+                continue;
+            FailoverLog.Switched(logger, operation.Id, sources.Count, request.Region, request.To, upTo);
+            var refreshed = Task.WhenAll(live.Names().Select(name => grains.GetGrain<INodeGrain>(name).RefreshViewAsync()));
+            refreshed.Ignore();
+            await refreshed.WaitAsync(RefreshPatience, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return OperationRows.View(view.Current!, operation, waitingFor: null);
+        }
+    }
+
+    private static OperationRow? FindDone(MetaSnapshot snapshot, FailoverRequest request, Timestamp upTo) => snapshot.Failovers
+        .Where(failover => (failover.Region, failover.To, failover.UpTo) == (request.Region, request.To, upTo))
+        .SelectMany(failover => snapshot.Operations.Where(operation => operation.Id == failover.Id && operation.Keyspace == request.Keyspace))
+        .LastOrDefault();
+
+    /// <exception cref="GrainDbException">No range has a reader, or one of them cannot serve the timestamp.</exception>
+    private static IReadOnlyList<ReaderSnapshots> FindSources(ForcedPlan plan, CutChoice choice, Timestamp upTo, FailoverRequest request)
+    {
+        if (plan.Ranges.Count == 0)
+        {
+            var of = request.Keyspace is null ? "" : $" of keyspace '{request.Keyspace}'";
+            throw Failed(ErrorCode.InvalidRequest, $"no strong range{of} depends on region {request.Region}, so there is nothing to fail over");
+        }
+
+        if (choice.Newest.IsZero)
+        {
+            throw Failed(
+                plan.Readers.Any() ? ErrorCode.Unavailable : ErrorCode.InvalidRequest,
+                $"none of the {plan.Ranges.Count} ranges in region {request.Region} has a reader that answers with a complete snapshot, so nothing can be failed over");
+        }
+
+        return choice.FindSources(upTo, plan.IsInNewHome)
+            ?? throw Failed(ErrorCode.PlanOutdated, $"the readers cannot serve {upTo}; they have the snapshots from {choice.Oldest} to {choice.Newest}. Ask for a new preview");
+    }
+
+    private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
+
+    private IEnumerable<string> WarnOfOldHome(ForcedPlan plan, FailoverRequest request) =>
+        live.Names().Any(plan.IsInOldHome) ? [$"Region {request.Region} answers, and its writes after the timestamp would be lost. A planned failover loses nothing."]
+        : plan.MayStillServe ? [$"If region {request.Region} is only cut off, it goes on taking writes until it learns of the failover. They are lost too, and listed when it is back."]
+        : [];
+
+    private async Task<(MetaSnapshot Snapshot, ForcedPlan Plan)> PlanAsync(FailoverRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            return (snapshot, new ForcedPlan(snapshot, request));
+        }
+        catch (GrainDbException exception) when (exception.Failure.Retryable && view.Current is { } known)
+        {
+            _ = new ForcedPlan(known, request); // the last view may tell why the meta range does not answer
+            throw;
+        }
+    }
+
+    /// <summary>A node that is down has no readers. One that is up must answer, so that no range is left out by chance.</summary>
+    private async Task<CutChoice> SurveyAsync(ForcedPlan plan, bool freezes, CancellationToken cancellationToken)
+    {
+        var readers = plan.Readers.Where(found => live.Find(found.Reader.Node) is not null).ToHashSet();
+        var answers = await Task.WhenAll(readers
+            .GroupBy(found => found.Reader.Node, found => found.Range, StringComparer.Ordinal)
+            .Select(ranges => AskAsync(ranges.Key, node => node.SurveyReadersAsync(new ReaderSurvey([.. ranges], freezes)), cancellationToken)));
+        return new CutChoice([.. answers.SelectMany(answer => answer).Where(found => readers.Contains((found.Range, found.Reader)))]);
+    }
+
+    private Task<T> AskAsync<T>(string name, Func<INodeGrain, Task<T>> ask, CancellationToken cancellationToken) => ask(grains.GetGrain<INodeGrain>(name))
+        .WaitAsync(cancellationToken)
+        .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, $"node {name} did not tell what its replicas have; try again"));
+}

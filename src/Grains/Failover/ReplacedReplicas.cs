@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine.Failover;
+using GrainDb.Engine.Replication;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
+using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Failover;
+
+/// <summary>The last two uses of a replica whose range was failed over. The caller has stopped the replica. Both block, so call them on the thread pool.</summary>
+internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, ReplicaHost host, LeaderRoutes routes, LostWriteStore lost, ILogger<ReplacedReplicas> logger)
+{
+    private readonly ConcurrentDictionary<RangeId, bool> _filled = new();
+
+    /// <summary>Whether the successor may still need this node's replica.</summary>
+    public bool MustFill(SuccessionRow succession) => storage.FindReplica(succession.Range.Id)?.Id == succession.Source.Id && !_filled.ContainsKey(succession.Range.Id);
+
+    public async Task FillSuccessorAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
+    {
+        // A successor without its first voter was led, so it was filled.
+        var first = new ReplicaDescriptor(node.Name, succession.First);
+        if (snapshot.FindRange(succession.Successor)?.On(node.Name) == first)
+        {
+            var planned = new PlannedReplica(succession.Successor, first.Id, new RangeConfiguration([first], [])) { IsUnfilled = true };
+            if (storage.CreateReplicas(new ReplicaCreation(storage.Identity.Incarnation, [planned])) is { } refused)
+                throw new GrainDbException(refused);
+            if (await OpenAsync(succession.Successor, first.Id) is { IsUnfilled: true } successor)
+            {
+                var failover = snapshot.FindFailover(succession.Failover);
+                var cut = new RangeCut(succession.Range, succession.Applied, failover.UpTo, failover.SwitchedAt);
+                if (!cut.TryFill(successor, await OpenAsync(succession.Range.Id, succession.Source.Id), cancellationToken))
+                    return;
+                FailoverLog.Filled(logger, succession.Successor, succession.Range.Id, failover.UpTo);
+            }
+
+            routes.On(succession.Successor, node.Name).StandAsync().Ignore();
+        }
+
+        _filled[succession.Range.Id] = true;
+    }
+
+    /// <summary>Every replica lists what it has, so the list has each write that a majority acknowledged. A damaged replica keeps its files.</summary>
+    public async Task ListAndDeleteAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
+    {
+        var range = succession.Range;
+        if (storage.FindReplica(range.Id) is { IsOpened: true } entry && snapshot.FindHeir(range.Id) is not null && snapshot.FindActive(range.Keyspace) is { Keyspace: var keyspace })
+        {
+            await host.UnloadAsync(range.Id, cancellationToken); // ends appends that began before the replica was stopped
+            var replica = await OpenAsync(range.Id, entry.Id);
+            LaterWrites.ApplyWholeLog(replica);
+            var failover = snapshot.FindFailover(succession.Failover);
+            var listed = await lost.AddAsync(failover, keyspace, LaterWrites.Find(replica.Replica, range, keyspace.Partitioning, failover.UpTo), cancellationToken);
+            if (listed > 0)
+                FailoverLog.Listed(logger, range.Id, listed, range.Keyspace);
+        }
+
+        await host.ForgetRangeAsync(range.Id);
+        _filled.TryRemove(range.Id, out _);
+    }
+
+    private async Task<ReplicaAcceptor> OpenAsync(RangeId range, Guid replica) =>
+        (await host.FindAsync(range, replica, byLeader: false)).Acceptor ?? throw new IOException($"the replica of range {range} cannot be opened");
+}

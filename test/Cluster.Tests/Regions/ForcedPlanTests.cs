@@ -1,0 +1,143 @@
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Grains.Changes;
+using GrainDb.Grains.Failover;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Ring;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Cluster.Tests.Regions;
+
+/// <summary>Keyspace <c>shop</c> has range 1 in eu with a reader in ap, and range 2 in us. Range 3 of <c>alone</c> is in eu without a reader, and range 4 survives a region.</summary>
+public sealed class ForcedPlanTests
+{
+    private static readonly FailoverRequest Request = new("eu", "us", Keyspace: null);
+    private static readonly string[] Nodes = ["eu1", "eu2", "us1", "us2", "us3", "ap1"];
+
+    private readonly Dictionary<string, byte[]> _rows = new(StringComparer.Ordinal);
+    private readonly FakeRanges _node = new("n1");
+    private readonly Timestamp _upTo;
+
+    public ForcedPlanTests()
+    {
+        _upTo = _node.Clock.Now();
+        var regions = new KeyspaceRegions { Home = "eu", Readers = ["ap"], Rules = [new("us/", "us") { Readers = ["eu"] }] };
+        Apply([
+            MetaChange.Put(MetaRows.CatalogKey, new CatalogRow(Guid.Empty, 5, 1) { Regions = ["eu", "us", "ap"] }),
+            .. Nodes.Select(name => MetaChange.Put(MetaRows.NodeKey(name), new NodeRow(name, Guid.Empty, name[..2], 1, NodeState.Active, null) { RecordFormat = NodeRow.KnowsRegions })),
+            MetaChange.Put(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 2, Regions = regions }, KeyspaceState.Active),
+            MetaChange.Put(new KeyspaceDescriptor { Name = "alone" }, KeyspaceState.Active),
+            MetaChange.Put(new KeyspaceDescriptor { Name = "wide" }, KeyspaceState.Active),
+            Put(new(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, On("eu1", "us1", "ap1"))),
+            Put(new(new(1), "shop", [], "us/"u8.ToArray(), 1, On("eu1", "eu2")) { Readers = On("ap1") }),
+            Put(new(new(2), "shop", "us/"u8.ToArray(), null, 1, On("us1", "us2")) { Readers = On("eu1") }),
+            Put(new(new(3), "alone", [], null, 1, On("eu1"))),
+            Put(new(new(4), "wide", [], null, 1, On("eu1", "us1", "ap1"))),
+        ]);
+    }
+
+    private MetaSnapshot View => MetaSnapshot.FromRows(_rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Value)));
+
+    [Fact]
+    public void A_switch_replaces_the_ranges_that_have_a_reader_and_turns_the_old_home_into_a_reader()
+    {
+        var plan = new ForcedPlan(View, Request);
+        Assert.Equal([1L, 3L], plan.Ranges.Select(range => range.Id.Value));
+
+        Switch();
+
+        var (view, shop) = (View, View.FindKeyspace("shop")!);
+        Assert.Equal([5L, 2L], shop.Ranges.Select(range => range.Id.Value));
+        Assert.Equal(("ap1", 3L), (view.FindHeir(new(1))!.Nodes.Single(), view.FindHeir(new(3))!.Id.Value));
+        Assert.Equal(["us2", "us3"], view.FindMove(new(5))!.Target.Order(StringComparer.Ordinal));
+        Assert.Equal(["us: ap eu", "us: eu"], shop.Ranges.Select(view.RuleOf).Select(rule => $"{rule!.Home}: {string.Join(' ', rule.Readers)}"));
+        Assert.Equal(["eu1", "eu2", "ap1"], Assert.Single(shop.Failovers).Unlisted);
+        Assert.Equal((shop.Failovers[0].SwitchedAt, Timestamp.Zero), (shop.Keyspace.FailedOverAt, view.FindKeyspace("alone")!.Keyspace.FailedOverAt));
+    }
+
+    [Fact]
+    public void A_region_with_most_voters_of_the_meta_range_is_not_failed_over()
+    {
+        Apply([Put(new(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, On("eu1", "eu2", "us1")))]);
+        Assert.Contains("witness", Assert.Throws<GrainDbException>(() => new ForcedPlan(View, Request)).Failure.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_range_in_a_split_has_no_source()
+    {
+        Apply([MetaChange.Put(MetaRows.SplitKey(new(1)), new SplitRow(new(1), new(new(9), "shop", [1], "us/"u8.ToArray(), 1, On("eu1")), 1))]);
+        Assert.Empty(new ForcedPlan(View, Request).Readers);
+    }
+
+    [Fact]
+    public async Task The_old_home_shares_no_transactions_until_it_has_a_new_view_and_has_acted_on_it()
+    {
+        var fence = FenceOfOldHome();
+        bool Shares(long range) => fence.WhyNotShare(View, View.FindRange(new(range))!) is null;
+        await _node.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        Assert.True(Shares(2));
+
+        _node.Time.Advance(FailoverFence.MaxViewAge + TimeSpan.FromSeconds(1));
+        Assert.Equal((true, false, false), (Shares(1), Shares(2), Shares(4)));
+
+        Switch();
+        await _node.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        Assert.False(Shares(2));
+        fence.NoteActedOn(fence.FindUnanswered(View)!);
+        Assert.True(Shares(2));
+    }
+
+    [Fact]
+    public void What_began_in_the_old_home_before_it_saw_the_switch_does_not_go_on()
+    {
+        var fence = FenceOfOldHome();
+        fence.Observe(View);
+        Switch();
+        var (before, shop) = (_node.Clock.Now(), View.FindKeyspace("shop")!);
+
+        Assert.Equal(ErrorCode.TransactionConflict, fence.WhyOutdated(View, new TransactionId(before, 1))?.Code);
+        Assert.Null(fence.WhyOutdated(View, new TransactionId(_node.Clock.Now(), 1)));
+        Assert.Null(FenceOfOldHome().WhyOutdated(View, new TransactionId(before, 1))); // a node that never had the old view
+
+        var view = View;
+        Timestamp[] snapshots = [_upTo, _upTo.Next, before, _node.Clock.Now()];
+        Assert.Equal([false, true, true, false], snapshots.Select(asOf => fence.WhyLost(view, view.FindKeyspace("shop")!, asOf) is not null));
+        Assert.Equal([false, true, true, true], snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 1)) is not null));
+        Assert.Equal([false, true, false, false], snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null));
+        Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, ChangeFeed.IncarnationOf(shop))));
+    }
+
+    private static ReplicaDescriptor[] On(params string[] nodes) => Array.ConvertAll(nodes, node => new ReplicaDescriptor(node, Guid.NewGuid()));
+
+    private static MetaChange Put(RangeDescriptor range) => MetaChange.Put(MetaRows.RangeKey(range.Id), range);
+
+    private FailoverFence FenceOfOldHome() => new(new NodeOptions { Name = "eu1", Region = "eu", DataDirectory = "", BootstrapNodes = ["eu1"] }, _node.Cache, _node.Clock);
+
+    /// <summary>Fails over while us1 is down.</summary>
+    private void Switch()
+    {
+        var plan = new ForcedPlan(View, Request);
+        var sources = plan.Readers.Select(found => new ReaderSnapshots(found.Range, found.Reader, default, default, _upTo, _upTo)).ToList();
+        var (catalog, rows) = plan.Switch(new OperationRow("f1", OperationKind.Failover, null, default), sources, _upTo, _node.Clock.Now(), name => name != "us1");
+        Apply([MetaChange.Put(MetaRows.CatalogKey, catalog), .. rows]);
+    }
+
+    private void Apply(IEnumerable<MetaChange> changes)
+    {
+        foreach (var (key, row) in changes)
+        {
+            if (row is null)
+                _rows.Remove(key);
+            else
+                _rows[key] = row;
+        }
+    }
+}
