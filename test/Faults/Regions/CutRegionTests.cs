@@ -19,6 +19,7 @@ public sealed class CutRegionTests
     private static readonly WorkloadOptions Roaming = new()
     {
         Clients = 9,
+        FirstClient = 10,
         Prefixes = [RegionRun.InEu, RegionRun.InUs, RegionRun.Everywhere],
         LongestPause = TimeSpan.FromMilliseconds(200),
         Patience = new ClientPatience(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(20)),
@@ -31,13 +32,14 @@ public sealed class CutRegionTests
     {
         var network = RegionRun.NewNetwork();
         await using var bank = new Bank(network.HostAddressIn(region: 1));
-        await using var regions = await RegionRun.StartAsync(network, Roaming, node => node.Environment = bank.Settings);
+        await using var regions = await RegionRun.StartAsync(network, Roaming with { Clients = 3, Prefixes = [RegionRun.InEu], LongestPause = TimeSpan.FromMilliseconds(50) }, node => node.Environment = bank.Settings);
         var (run, rivals) = (regions.Run, new RivalWrites(regions));
         await regions.DoAsync(HttpMethod.Put, regions.In("eu")[0], "saga-definitions/pay/1", Definition);
         await rivals.CreateAsync();
         await Distances.MeasureAsync(regions);
         Distances.AssertFiles(regions);
 
+        await using var roaming = Workload.Start(regions.Cluster.Nodes, run.History, Roaming, Token);
         var victim = await regions.LeaderAsync(RegionRun.InUs, "us");
         IReadOnlyList<ClusterNode> staying = [.. regions.In("us").Where(node => node != victim)];
         await RunSagaAsync(regions, staying[0]);
@@ -67,7 +69,7 @@ public sealed class CutRegionTests
         Report.Say($"cut for {(healed - cut).TotalSeconds:0.0} s; everything agrees {(run.History.Now - healed).TotalMilliseconds:0} ms after the link");
         Promised.Within(AgreedWithin, run.History.Now - healed, "agreeing");
 
-        await Task.WhenAll(inUs.StopAsync(), inEu.StopAsync(), run.Workload.StopAsync());
+        await Task.WhenAll(inUs.StopAsync(), inEu.StopAsync(), roaming.StopAsync(), run.Workload.StopAsync());
         await rivals.AssertAsync();
         await stale.AssertAsync();
         Assert.Equal(((2 * Sagas) + 1) * 100, bank.Charged);

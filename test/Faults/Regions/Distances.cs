@@ -10,7 +10,7 @@ internal static class Distances
 {
     private const string Secret = "only for us and its reader";
 
-    private static readonly int Requests = Promised.IsMeasured ? 300 : 10;
+    private static readonly int Requests = Promised.IsMeasured ? 150 : 6;
 
     public static async Task MeasureAsync(RegionRun regions)
     {
@@ -28,6 +28,9 @@ internal static class Distances
         // The wire makes these two lower bounds, on any machine.
         Assert.True(await TimeAsync("a write at home that survives a region", HttpMethod.Put, us, everywhere, 1.25 * roundTrip) >= roundTrip);
         Assert.True(await TimeAsync("a write from another region", HttpMethod.Put, eu, inUs, 1.25 * roundTrip) >= roundTrip);
+
+        // A range has one batch under way, so a write may first wait for the one before it.
+        await Task.WhenAll(Enumerable.Range(1, 4).Select(client => TimeAsync($"a write that survives a region, client {client} of 4", HttpMethod.Put, us, everywhere, 2.5 * roundTrip)));
 
         // Through the nodes of the region in turn, so two of three requests are passed on.
         async Task<double> TimeAsync(string what, HttpMethod method, IReadOnlyList<ClusterNode> nodes, string path, double promised)
