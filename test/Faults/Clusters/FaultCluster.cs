@@ -73,7 +73,12 @@ internal sealed class FaultCluster : IAsyncDisposable
                 prepare?.Invoke(node);
             await cluster._membership.InitAsync(cluster.Nodes[0], cancellationToken);
             foreach (var node in cluster.Nodes)
+            {
                 node.Start();
+                if (node.Region is not null)
+                    await node.ReadyAsync(cancellationToken); // nine that start at once on a few cores would declare each other dead
+            }
+
             await cluster.ReadyAsync(cancellationToken);
             return cluster;
         }
