@@ -5,7 +5,8 @@ import { badge, card, note, table, text } from '../base/widgets.js';
 import { lagsOf, LATE_SECONDS, toneOfLag } from './reach.js';
 
 export function lagCard(regions) {
-    const lags = lagsOf(regions);
+    // Not by their lag, or the rows would change places at every update.
+    const lags = lagsOf(regions).sort((left, right) => left.from.localeCompare(right.from) || left.region.localeCompare(right.region));
     const scale = Math.max(LATE_SECONDS, ...lags.map(lag => lag.seconds ?? 0));
     return card('Who is behind whom',
         table(lags, [
@@ -16,7 +17,7 @@ export function lagCard(regions) {
             { title: 'Ranges', kind: 'number', metric: '/v1/regions: ranges', cell: lag => number(lag.ranges) },
             { title: 'Complete up to', kind: 'number', metric: '/v1/regions: upTo', cell: lag => lag.upTo ? timeOfVersion(lag.upTo) : UNKNOWN },
         ], 'No keyspace has readers in another region.'),
-        lags.length > 0 && note('Each row shows its oldest reader. A forced failover would lose the writes after that time.'));
+        lags.length > 0 && note('Each row shows its oldest reader. A forced failover loses the writes that came after the readers were complete.'));
 }
 
 const bar = (lag, scale) => svg(`svg.bar.${lag.seconds === null ? 'unknown' : toneOfLag(lag)}`, { 'aria-hidden': 'true' },

@@ -13,7 +13,7 @@ import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
 import { isCutOff } from './reach.js';
 import { watchNodes, watchOperations, watchRanges, watchRegionsOf } from './sources.js';
-import { CUT_OFF, isPartial, verdictOf } from './verdict.js';
+import { CUT_OFF, verdictOf } from './verdict.js';
 
 const MAX_SHOWN_ROWS = 3;
 
@@ -51,7 +51,7 @@ function tiles({ nodes, ranges, stuck, operations, requests }, nodesPage) {
         ['healthy', 'under-replicated', 'unavailable', 'unknown'].map(health =>
             tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all => counted(all.filter(range => range.health === health).length, HEALTH[health]))),
         tile('Stuck sagas', link('sagas', { group: 'stuck' }), '/v1/sagas?status=stuck', stuck,
-            list => isPartial(list) ? [`≥ ${list.items.length}`, 'warn'] : counted(list.items.length, 'warn')),
+            ({ items, cursor, region }) => cursor || region ? [`${cursor ? '≥ ' : ''}${items.length}${region ? ` in ${region}` : ''}`, 'warn'] : counted(items.length, 'warn')),
         tile('Operations under way', link('overview', { list: 'operations' }), '/v1/operations', operations,
             all => counted(all.filter(operation => operation.state === 'running').length, 'plain')),
         tile(`Requests here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.requests : null, 'plain')),

@@ -2,9 +2,9 @@
 import { h } from '../base/dom.js';
 import { listed, percent, size } from '../base/format.js';
 import { watch } from '../base/live.js';
-import { go } from '../base/route.js';
+import { go, link } from '../base/route.js';
 import { may } from '../base/session.js';
-import { card, choice, field, form, heading, loaded, note, table, text, to } from '../base/widgets.js';
+import { card, choice, field, form, heading, loaded, note, table, tabs, text, to } from '../base/widgets.js';
 import { watchKeyspaces, watchLocation } from '../keys/store.js';
 import { colourOf, ringPicture } from './arcs.js';
 import { nodesCard } from './nodes.js';
@@ -14,17 +14,25 @@ import { watchNodes } from './sources.js';
 
 const MAX_ENDED_OPERATIONS = 5;
 
-export function ringPage({ keyspace = 'default', key }) {
+export function ringPage({ keyspace = 'default', key, region }) {
     const ring = watch('/v1/ring');
     const place = key ? watchLocation(keyspace, key) : null;
     const down = (watchNodes().value ?? []).filter(node => !node.live).map(node => node.name);
     return [
         heading('Ring'),
         h('div.halves',
-            card('Shares', loaded(ring, ({ regions }) =>
-                regions.map(region => [regions.length > 1 && h('h3', 'Region ', text(region.name)), shares(region, down, place?.value?.ringNodes ?? [])]))),
+            card('Shares', loaded(ring, ({ regions }) => regionShares(regions, { keyspace, key, region }, down, place?.value?.ringNodes ?? []))),
             h('div.stack', locateCard(keyspace, key, place), may('operator') && ring.value && planCard(ring.value), nodesCard())),
         operationsCard(MAX_ENDED_OPERATIONS),
+    ];
+}
+
+/** Each region has its own ring. Unless the address names one, this shows that of the key. */
+function regionShares(regions, parameters, down, walk) {
+    const shown = regions.find(region => region.name === parameters.region) ?? regions.find(region => region.nodes.some(node => node.name === walk[0])) ?? regions[0];
+    return [
+        regions.length > 1 && tabs('Regions', regions.map(({ name }) => ({ label: text(name), href: link('ring', { ...parameters, region: name }), isCurrent: name === shown.name }))),
+        shown && shares(shown, down, walk),
     ];
 }
 

@@ -35,7 +35,7 @@ export function verdictOf({ nodes, ranges, stuck, requests, regions = { value: [
 }
 
 /** Whether there may be more sagas than a list has. */
-export const isPartial = ({ cursor, region }) => Boolean(cursor || region);
+const isPartial = ({ cursor, region }) => Boolean(cursor || region);
 
 function rangeFindings(ranges) {
     const findings = [];

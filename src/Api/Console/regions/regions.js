@@ -42,9 +42,11 @@ function verdictOf(regions) {
     return { tone: 'good', sentence: `All ${regions.length} regions answer${worst ? `, and no reader is more than ${duration(worst.seconds)} behind` : ''}.` };
 }
 
+const holds = ({ nodes }, replica) => nodes.some(node => node.name === replica.node);
+
 /** The keyspaces of users that have a strong range at home in the region. A range's first replica is at home. */
-const keyspacesIn = ({ nodes }, ranges) => [...new Set(ranges
-    .filter(range => range.family === 'strong' && !range.keyspace.startsWith('system.') && nodes.some(node => node.name === range.replicas[0].node))
+const keyspacesIn = (region, ranges) => [...new Set(ranges
+    .filter(range => range.family === 'strong' && !range.keyspace.startsWith('system.') && holds(region, range.replicas[0]))
     .map(range => range.keyspace))].sort();
 
 /** `ranges` is undefined while the meta range does not answer. No failover can begin then. */
@@ -53,7 +55,7 @@ const regionTable = (regions, ranges) => table(regions, [
     { title: 'State', cell: region => region.reachable ? badge('good', 'answers') : badge('bad', 'silent') },
     { title: 'Nodes', cell: region => h('span.row', region.nodes.map(node => nodeLabel(node, region))) },
     { title: 'Home of', cell: region => region.isWitness ? 'nothing: it only votes' : ranges ? keyspaceLinks(keyspacesIn(region, ranges)) : UNKNOWN },
-    { title: 'If it is lost', kind: 'wide', cell: prospect },
+    { title: 'If it is lost', kind: 'wide', cell: region => prospect(region, ranges ?? []) },
     may('admin') && { title: 'Action', kind: 'buttons', cell: region => ranges && failoverButton(region, regions, keyspacesIn(region, ranges)) },
 ]);
 
@@ -63,7 +65,9 @@ const keyspaceLinks = names => names.length === 0 ? 'no keyspace' : h('span.row'
     names.slice(0, MAX_NAMED_KEYSPACES).map(keyspace => to('ranges', { keyspace }, text(keyspace))),
     names.length > MAX_NAMED_KEYSPACES && h('span', { title: shorten(listed(names), 1000) }, `and ${names.length - MAX_NAMED_KEYSPACES} more`));
 
-function prospect({ isWitness, canFailOver, whyNot }) {
-    if (!canFailOver) return [badge('warn', 'no failover'), note(fullText(whyNot))];
-    return isWitness ? 'no data is affected' : 'a failover is possible';
+function prospect(region, ranges) {
+    if (!region.canFailOver) return [badge('warn', 'no failover'), note(fullText(region.whyNot))];
+    if (region.isWitness) return 'no data is affected';
+    const confined = keyspacesIn(region, ranges.filter(range => range.replicas.every(replica => holds(region, replica))));
+    return ['a failover is possible', confined.length > 0 && [', but not for ', text(listed(confined)), ': no reader']];
 }
