@@ -14,7 +14,7 @@ export function regionCases() {
         await tab.link('Regions').click();
         await tab.sees(/All 3 regions answer, and no reader is more than .*s behind/);
         await row(tab, 'Who is behind whom', /^us behind ap [\d.]+\sm?s/).waitFor();
-        await row(tab, 'Regions', /^ap answers ap1 receipts rides .* not for receipts: no reader/).waitFor();
+        await row(tab, 'Regions', /^ap answers ap1 receipts rides .* Not for receipts: no reader/).waitFor();
         await tab.assertFits();
         assert.equal(await tab.button(/^Fail over/).count(), 0);
 
@@ -72,6 +72,7 @@ export function regionCases() {
         await tab.link('Regions').click();
         await row(tab, 'Regions', /^us silent/).waitFor();
         await row(tab, 'Who is behind whom', /^us behind eu unknown/).waitFor();
+        await tab.sees('no failover can begin');
         assert.equal(await tab.button(/^Fail over/).count(), 0);
         await tab.visit('sagas');
         await tab.sees('Only the sagas of region eu');

@@ -17,7 +17,10 @@ export function summarize(findings, beginsWithName = false) {
 export function verdictOf({ nodes, ranges, stuck, requests, regions = { value: [] } }) {
     const known = regions.value ?? [];
     const findings = regions.error ? [['bad', 'the state of the regions is unknown']] : findingsOf(known);
-    if (nodes.error || ranges.error) return summarize(isCutOff(known) ? findings : [...regions.error ? [] : findings, ['bad', 'the state of the cluster is unknown']]);
+    if (nodes.error || ranges.error) {
+        if (isCutOff(known)) return summarize([...findings, ...rangeFindings(ranges.value ?? [])]);
+        return summarize([...regions.error ? [] : findings, ['bad', 'the state of the cluster is unknown']]);
+    }
     const down = (nodes.value ?? []).filter(node => !node.live && known.find(region => region.name === node.region)?.reachable !== false).map(node => node.name);
     const beginsWithName = down.length > 0 && findings.length === 0;
     if (down.length > 0) findings.push(['bad', `${down.length > MAX_NAMED_NODES ? count(down.length, 'node') : listed(down)} ${down.length === 1 ? 'is' : 'are'} down`]);

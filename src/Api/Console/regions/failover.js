@@ -67,7 +67,7 @@ const loss = (region, { mayStillServe, warnings, keyspaces, lost, tornTransactio
     section('What fails over', keyspaces, [
         { title: 'Keyspace', cell: keyspace => text(keyspace.name) },
         { title: 'Ranges', kind: 'number', cell: keyspace => number(keyspace.ranges) },
-        { title: 'Writes known to be lost', kind: 'number', cell: keyspace => number(keyspace.knownLostWrites) },
+        { title: 'Known lost writes', kind: 'number', cell: keyspace => number(keyspace.knownLostWrites) },
     ]),
     section('The first lost writes', lost, [
         { title: 'Key', cell: write => [text(write.keyspace), ': ', h('code', text(nameOf(bytesIn(write, 'key'))))] },

@@ -6,7 +6,7 @@ import { badge, card, code, fullText, heading, loaded, note, table, text, to } f
 import { lagCard } from '../cluster/lag.js';
 import { operationsCard } from '../cluster/operations.js';
 import { findingsOf, isCutOff, lagsOf } from '../cluster/reach.js';
-import { watchRanges, watchRegions } from '../cluster/sources.js';
+import { watchOperations, watchRanges, watchRegions } from '../cluster/sources.js';
 import { CUT_OFF, summarize } from '../cluster/verdict.js';
 import { failoverButton } from './failover.js';
 import { lostCard } from './lost.js';
@@ -16,13 +16,15 @@ const MAX_NAMED_KEYSPACES = 4;
 
 export const regionsPage = parameters => loaded(watchRegions(), regions => {
     if (regions.length === 1) return onlyRegion(regions[0]);
-    const ranges = watchRanges();
+    const ranges = watchRanges().value;
+    // Operations need the meta range, as a failover does. Ranges are also known without it.
+    const catalog = watchOperations();
     const { tone, sentence } = verdictOf(regions);
     return [
-        h(`div.verdict.${tone}`, { 'aria-live': tone !== 'good' && 'polite' }, h('h1', sentence), ranges.error && h('p', isCutOff(regions) ? CUT_OFF : fullText(ranges.error.message))),
-        card('Regions', regionTable(regions, ranges.value)),
+        h(`div.verdict.${tone}`, { 'aria-live': tone !== 'good' && 'polite' }, h('h1', sentence), catalog.error && h('p', isCutOff(regions) ? CUT_OFF : fullText(catalog.error.message))),
+        card('Regions', regionTable(regions, ranges, Boolean(catalog.value))),
         lagCard(regions),
-        !ranges.error && [lostCard(parameters), operationsCard(MAX_ENDED_OPERATIONS)],
+        !catalog.error && [lostCard(parameters), operationsCard(MAX_ENDED_OPERATIONS)],
     ];
 });
 
@@ -49,14 +51,14 @@ const keyspacesIn = (region, ranges) => [...new Set(ranges
     .filter(range => range.family === 'strong' && !range.keyspace.startsWith('system.') && holds(region, range.replicas[0]))
     .map(range => range.keyspace))].sort();
 
-/** `ranges` is undefined while the meta range does not answer. No failover can begin then. */
-const regionTable = (regions, ranges) => table(regions, [
+/** `ranges` is undefined while they are not known. */
+const regionTable = (regions, ranges, hasCatalog) => table(regions, [
     { title: 'Region', cell: region => [h('strong', text(region.name)), h('span.muted', region.isWitness && ' witness', region.isOwn && ' (here)')] },
     { title: 'State', cell: region => region.reachable ? badge('good', 'answers') : badge('bad', 'silent') },
     { title: 'Nodes', cell: region => h('span.row', region.nodes.map(node => nodeLabel(node, region))) },
     { title: 'Home of', cell: region => region.isWitness ? 'nothing: it only votes' : ranges ? keyspaceLinks(keyspacesIn(region, ranges)) : UNKNOWN },
-    { title: 'If it is lost', kind: 'wide', cell: region => prospect(region, ranges ?? []) },
-    may('admin') && { title: 'Action', kind: 'buttons', cell: region => ranges && failoverButton(region, regions, keyspacesIn(region, ranges)) },
+    ranges && hasCatalog && { title: 'If it is lost', kind: 'wide', cell: region => prospect(region, ranges) },
+    ranges && hasCatalog && may('admin') && { title: 'Action', kind: 'buttons', cell: region => failoverButton(region, regions, keyspacesIn(region, ranges)) },
 ]);
 
 const nodeLabel = ({ name, live }, region) => live ? to('ranges', { node: name }, name) : h('span.failing', `${name} ${region.reachable ? 'down' : 'silent'}`);
@@ -69,5 +71,5 @@ function prospect(region, ranges) {
     if (!region.canFailOver) return [badge('warn', 'no failover'), note(fullText(region.whyNot))];
     if (region.isWitness) return 'no data is affected';
     const confined = keyspacesIn(region, ranges.filter(range => range.replicas.every(replica => holds(region, replica))));
-    return ['a failover is possible', confined.length > 0 && [', but not for ', text(listed(confined)), ': no reader']];
+    return ['a failover is possible', confined.length > 0 && note('Not for ', text(listed(confined)), ': no reader in another region.')];
 }
