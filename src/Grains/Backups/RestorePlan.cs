@@ -90,17 +90,20 @@ internal sealed record RestorePlan(
             : [one];
     }
 
-    /// <summary>A keyspace keeps its regions if the database has all of them, and its replication factor if they have enough nodes.</summary>
+    /// <summary>A keyspace keeps those of its regions that the database has, and its replication factor if they have enough nodes.</summary>
     public static KeyspaceDescriptor TargetOf(KeyspaceDescriptor saved, string? name, Timestamp at, MetaSnapshot snapshot, string ownRegion)
     {
         var target = saved with { Name = name ?? saved.Name, ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor, RestoredTo = at };
         if ((SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is { } invalid)
             throw new GrainDbException(invalid);
+        var region = RegionRules.RegionForNew(snapshot, target.Name, ownRegion);
+        if (target.Regions is { } regions)
+            target = target with { Regions = RegionRules.Within(RegionRings.Of(snapshot), regions, region) };
         if (RegionRules.CheckIn(snapshot, target) is { } unfit)
-            target = unfit.Code == ErrorCode.InvalidRequest ? target with { Regions = null } : throw new GrainDbException(unfit);
+            throw new GrainDbException(unfit);
         var asSaved = target with { ReplicationFactor = saved.ReplicationFactor };
         var fits = target.Regions is null
-            ? saved.ReplicationFactor <= snapshot.Rings.GetValueOrDefault(RegionRules.RegionForNew(snapshot, target.Name, ownRegion))?.Nodes.Count
+            ? saved.ReplicationFactor <= snapshot.Rings.GetValueOrDefault(region)?.Nodes.Count
             : RegionRules.CheckIn(snapshot, asSaved) is null;
         return fits && saved is { HasDefaultReplicationFactor: false, IsSystem: false, ReplicationFactor: >= 1 and <= KeyspaceLimits.MaxReplicationFactor } ? asSaved : target;
     }

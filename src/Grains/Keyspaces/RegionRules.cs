@@ -47,6 +47,26 @@ internal static class RegionRules
         1,
         KeyspaceRules.DefaultReplicationFactor);
 
+    /// <summary>What a database can keep of the regions that a keyspace had elsewhere. Null if it has none of the homes, or of the regions of an eventual keyspace.</summary>
+    /// <param name="rings">The database's regions.</param>
+    /// <param name="regions">What the keyspace had.</param>
+    /// <param name="otherHome">Takes the place of each home that is missing.</param>
+    public static KeyspaceRegions? Within(RegionRings rings, KeyspaceRegions regions, string otherHome)
+    {
+        bool Exists(string region) => rings.DataRegions.Contains(region, StringComparer.Ordinal);
+        var canSurvive = rings.DataRegions.Count >= RegionPlacement.RegionsToSurvive;
+        var rules = AllRules(regions).ToList();
+        if (rules.TrueForAll(rule => rule.Readers.Append(rule.Home).All(Exists) && (canSurvive || rule.Survive == Survival.Node)) && regions.Copies.All(Exists))
+            return regions;
+        if (!rules.Exists(rule => Exists(rule.Home)))
+            return regions.Copies.Any(Exists) ? regions with { Copies = [.. regions.Copies.Where(Exists)] } : null;
+        var kept = rules
+            .Select(rule => rule with { Home = Exists(rule.Home) ? rule.Home : otherHome, Survive = canSurvive ? rule.Survive : Survival.Node })
+            .Select(rule => rule with { Readers = [.. rule.Readers.Where(reader => reader != rule.Home && Exists(reader))] })
+            .ToList();
+        return regions with { Home = kept[0].Home, Survive = kept[0].Survive, Readers = kept[0].Readers, Rules = kept[1..] };
+    }
+
     /// <summary>The rule of all other keys, and then those with a prefix. An eventual keyspace has none.</summary>
     public static IEnumerable<HomeRule> AllRules(KeyspaceRegions regions) =>
         regions.Home is null ? [] : regions.Rules.Prepend(new HomeRule("", regions.Home) { Survive = regions.Survive, Readers = regions.Readers });

@@ -67,7 +67,7 @@ public sealed class RegionPlacementTests
         AssertAll("us us us", catalog, "home");
         AssertAll("us us us eu eu eu", catalog, "copies");
         AssertAll("eu ap us", catalog, "wide");
-        AssertAll("eu eu ap ap us", catalog, "wider");
+        AssertAll("eu eu us ap ap", catalog, "wider");
     }
 
     [Fact]
@@ -238,6 +238,20 @@ public sealed class RegionPlacementTests
         Assert.Equal((Wide, 5), RestoredIn(new RegionCatalog(2, "eu", "us", "ap")));
         Assert.Equal((Wide, KeyspaceDescriptor.DefaultReplicationFactor), RestoredIn(new RegionCatalog(1, "eu", "us", "ap")));
         Assert.Equal((null, 5), RestoredIn(new RegionCatalog(5, "local")));
+    }
+
+    [Fact]
+    public void A_restore_keeps_the_homes_that_the_database_has_although_other_regions_are_missing()
+    {
+        var snapshot = new RegionCatalog(1, "eu", "us").Snapshot;
+        void AssertRestored(KeyspaceRegions expected, KeyspaceDescriptor saved) =>
+            Assert.True(RegionRules.Same(expected, RestorePlan.TargetOf(saved, name: null, default, snapshot, "eu").Regions));
+
+        AssertRestored(
+            Eu with { Rules = [new("us/", "us") { Readers = ["eu"] }, new("ap/", "eu") { Readers = ["us"] }] },
+            Ruled(new("us/", "us") { Readers = ["ap", "eu"] }, new("ap/", "ap") { Readers = ["eu", "us"] }));
+        AssertRestored(new KeyspaceRegions { Home = "us" }, Strong("k", Wide with { Home = "us" }));
+        AssertRestored(new KeyspaceRegions { Copies = ["us"] }, Eventual("k", "ap", "us"));
     }
 
     [Fact]
