@@ -44,6 +44,9 @@ internal sealed class KeyValueStore(
                 return fence.Confirm(attempts.Settle(result, out attempts) ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken));
         }
 
+        // Another node may just have added the readers.
+        if (options.Level == WriteLevel.Regions && view is not null && Route(view, keyspace, write.Key, out var known, out _) is null && CheckRegions(view, known!, options.Regions) is not null)
+            await meta.TryRefreshAsync(budget.Left, cancellationToken);
         return fence.Confirm(await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken));
     }
 
