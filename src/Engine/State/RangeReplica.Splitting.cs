@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Replicas;
+
 namespace GrainDb.Engine.State;
 
 /// <summary>
@@ -7,6 +9,9 @@ namespace GrainDb.Engine.State;
 public sealed partial class RangeReplica
 {
     private const int RemovedPerSlice = 16_384;
+
+    // The record of the last split that was finished since the replica was opened. Guarded by the gate.
+    private Lsn _lastSplit;
 
     /// <summary>Called when a split was applied, with the gate: it must be quick and take no locks. Applying happens again after a crash.</summary>
     public Action? SplitApplied { get; set; }
@@ -31,6 +36,16 @@ public sealed partial class RangeReplica
         }
     }
 
+    /// <summary>Whether the newest checkpoint and the log behind it have keys that a split gave to another range. A new replica would get these too.</summary>
+    public bool HasSplitKeysInFiles
+    {
+        get
+        {
+            lock (Gate)
+                return _state.Splits.Count > 0 || _lastSplit > Log.CheckpointLsn;
+        }
+    }
+
     /// <summary>Removes the versions that belong to the new range now. Call it when that range is led. Blocks, but other work continues.</summary>
     /// <returns>False while a checkpoint from before the split is being written: it must have all versions. Call it again.</returns>
     public bool TryFinish(RangeSplit split)
@@ -52,7 +67,7 @@ public sealed partial class RangeReplica
                         return true; // a snapshot has replaced the state
                     more = _state.Store.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
                     if (!more)
-                        _state.Splits.Dequeue();
+                        _lastSplit = _state.Splits.Dequeue().Lsn;
                 }
             }
 

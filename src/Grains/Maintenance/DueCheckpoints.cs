@@ -1,5 +1,7 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.Logging;
@@ -7,10 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Writes a checkpoint of each log that has grown, one at a time and at a limited rate. Separate from <see cref="RangeMaintenance"/>, which must not wait for
-/// checkpoints.
+/// Writes a checkpoint of each log that has grown or has <see cref="ForeignKeys"/>, one at a time and at a limited rate. Separate from
+/// <see cref="RangeMaintenance"/>, which must not wait for checkpoints.
 /// </summary>
-internal sealed class DueCheckpoints(NodeReplicas replicas, StorageOptions options, TimeProvider time, ILogger<DueCheckpoints> logger) : BackgroundLoop
+internal sealed class DueCheckpoints(NodeReplicas replicas, MetaCache meta, StorageOptions options, TimeProvider time, ILogger<DueCheckpoints> logger) : BackgroundLoop
 {
     protected override ILogger Logger => logger;
 
@@ -36,10 +38,13 @@ internal sealed class DueCheckpoints(NodeReplicas replicas, StorageOptions optio
     {
         foreach (var slot in replicas.Open)
         {
-            if (!stopping.IsCancellationRequested && slot is { Logged: { } replica, Checkpoints: { } checkpoints } && replica.ShouldCheckpoint())
+            if (!stopping.IsCancellationRequested && slot is { Logged: { } replica, Checkpoints: { } checkpoints } && IsDue(replica))
                 await checkpoints.WhenDueAsync(bytesPerSecond, stopping);
         }
     }
+
+    private bool IsDue(ILoggedReplica replica) =>
+        replica.ShouldCheckpoint() || (replica is RangeReplica strong && ForeignKeys.WouldBeCopied(meta.Current, strong) && strong.UnfinishedSplit is null);
 
     private IEnumerable<(object Replica, long Logged)> Logged() =>
         replicas.Open.Select(slot => slot.Logged).OfType<ILoggedReplica>().Select(replica => ((object)replica, replica.LoggedBytes));

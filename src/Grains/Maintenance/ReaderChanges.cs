@@ -47,6 +47,8 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         if (range.Readers is null && snapshot.RuleOf(range) is not { Readers.Count: > 0 })
             return null;
         var step = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf).Next();
+        if (step.Add.Length > 0 && ForeignKeys.WouldBeCopied(snapshot, leader.Replica))
+            return null;
         var isSettled = leader is { HasLease: true, HasSettledVoters: true } && snapshot.FindSplit(range.Id) is null && snapshot.FindSplitInto(range.Id) is null;
         return !step.IsEmpty && isSettled && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters) && snapshot.AllNodesKnow(NodeRow.KnowsRegions) ? step : null;
     }

@@ -62,6 +62,8 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
         string[] names = [.. voters.Select(voter => voter.Node)];
         if (names.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target))
             return stopping => RecordAsync(leader, sent: 0, stopping);
+        if (ForeignKeys.WouldBeCopied(meta.Current, leader.Replica))
+            return null;
         if (VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf) is not { } wanted || Volatile.Read(ref _moving) >= MaxMovesAtOnce)
             return null;
 

@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
@@ -15,6 +16,9 @@ namespace GrainDb.Cluster.Tests.Regions;
 public sealed class HomeTests
 {
     private const string Ruled = """{"regions":{"home":"eu","survive":"region","readers":[],"rules":[{"prefix":"us/","home":"us","survive":"node","readers":[]}]}}""";
+
+    /// <summary>A value of rule <c>us/</c> that is written before the rule.</summary>
+    private const string Secret = "never in the files of ap";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -32,6 +36,7 @@ public sealed class HomeTests
         await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/shop", """{"regions":{"home":"us"}}""", HttpStatusCode.Conflict);
         await SendAsync(http, HttpMethod.Put, "/v1/keyspaces/carts", """{"family":"eventual","partitions":1,"regions":["eu","us"]}""", HttpStatusCode.Created);
         await SendAsync(http, HttpMethod.Put, "/v1/kv/carts/c", "1", HttpStatusCode.OK, HttpStatusCode.Created);
+        await SendAsync(http, HttpMethod.Put, "/v1/kv/shop/us%2Fsecret", Secret, HttpStatusCode.Created);
         Assert.Equal(("eu1", "eu1 us1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
 
         using var stop = new CancellationTokenSource();
@@ -68,6 +73,24 @@ public sealed class HomeTests
 
         Assert.Equal(Ruled, $$"""{"regions":{{(await http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/shop", Token)).GetProperty("regions")}}}""");
         Assert.Equal(("eu1 ap1 us1 | us1 | eu1 ap1 us1", "ap1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
+        Assert.Equal((true, false), (HasSecret(cluster, 1), HasSecret(cluster, 2)));
+    }
+
+    private static bool HasSecret(GrainDbCluster cluster, int node) =>
+        Directory.EnumerateFiles(cluster.Service<NodeOptions>(node).DataDirectory, "*", SearchOption.AllDirectories).Any(HasSecret);
+
+    private static bool HasSecret(string path)
+    {
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var text = new StreamReader(file, Encoding.Latin1);
+            return text.ReadToEnd().Contains(Secret, StringComparison.Ordinal);
+        }
+        catch (IOException exception) when (exception is FileNotFoundException or DirectoryNotFoundException || Path.GetFileName(path).Contains("lock", StringComparison.OrdinalIgnoreCase))
+        {
+            return false;
+        }
     }
 
     /// <summary>Counts up in a key of each rule. Every write must succeed, and find the previous one.</summary>
