@@ -40,7 +40,7 @@ internal static class RangeStatusBuilder
     /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
     public static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) => status with
     {
-        Undecided = status.Undecided?.Select(each => each with { AnchorRegion = snapshot.FindRange(each.Anchor) is { } anchor ? snapshot.RuleOf(anchor)?.Home : null }).ToArray(),
+        Undecided = status.Undecided?.Select(each => each with { AnchorRegion = snapshot.FindHeir(each.Anchor) is { } anchor ? snapshot.RuleOf(anchor)?.Home : null }).ToArray(),
     };
 
     public static bool IsUnhealthy(RangeStatus status) => status.Replicas.Any(replica => replica.State is not (ReplicaState.Idle or ReplicaState.Member));

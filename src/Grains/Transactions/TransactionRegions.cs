@@ -16,7 +16,7 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
     public bool IsAnyUnreachable => live.UnreachableRegions.Count > 0;
 
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
-    public string? UnreachableRegionOf(RangeId range) => IsAnyUnreachable && meta.Current?.FindRange(range) is { } found ? live.FindCutOff(found) : null;
+    public string? UnreachableRegionOf(RangeId range) => IsAnyUnreachable && meta.Current?.FindHeir(range) is { } found ? live.FindCutOff(found) : null;
 
     public string? NodeFor(GrainId grain) =>
         live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region ? live.EntranceTo(region, grain) : null;

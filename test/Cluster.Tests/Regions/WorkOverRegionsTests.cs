@@ -95,6 +95,30 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         await CompleteAsync(Us, "us:saved");
     }
 
+    [LongFact]
+    public async Task After_a_forced_failover_a_saga_waits_in_the_new_home_and_repeats_the_calls_that_its_log_lost()
+    {
+        const string Failover = "POST /v1/regions/us/failover";
+        await SendAsync(Us, "POST /v1/sagas", 202, """{"id":"us:torn","definition":"trip"}""");
+        var started = Timestamp.FromTime(DateTimeOffset.UtcNow.AddSeconds(1));
+        await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<MetaCache>(0).Current is { } view
+            && SystemKeyspaces.OfRegion("us").All(keyspace => view.FindActive(keyspace.Name)?.Ranges[0] is { } range
+                && _cluster.Service<ReplicaHost>(0).FindOpen(range.Id)?.Applier.NewestSnapshot >= started)));
+        await _cluster.CutRegionAsync("us");
+        await CompleteAsync(Us, "us:torn");
+
+        var upTo = Text(await SendAsync(Eu, Failover, 200, """{"mode":"forced","to":"eu"}"""), "acceptLossAfter");
+        var operation = Text(await SendAsync(Eu, Failover, 202, $$"""{"mode":"forced","to":"eu","acceptLossAfter":"{{upTo}}"}"""), "id");
+        await _cluster.UntilAsync(async () => Text(await SendAsync(Eu, $"GET /v1/operations/{operation}", 200), "state") == "done");
+
+        await _cluster.UntilAsync(async () => Text(await SendAsync(Eu, "GET /v1/sagas/us:torn", 200), "status") == "stuckForward");
+        await SendAsync(Eu, "POST /v1/sagas/us:torn/resume", 200, "{}");
+        await CompleteAsync(Eu, "us:torn");
+        Assert.Equal(["us:torn/book/do"], _watcher.Posts.Distinct(StringComparer.Ordinal));
+        Assert.True(_watcher.Posts.Count >= 2);
+        await CompleteAsync(Eu, Text(await SendAsync(Eu, "POST /v1/sagas", 202, """{"region":"us","definition":"trip"}"""), "id"));
+    }
+
     private async Task StartAsync()
     {
         _cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit, ConfigureNode = Configure });
