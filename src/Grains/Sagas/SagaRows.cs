@@ -25,7 +25,7 @@ internal sealed class SagaRows(MetaCache meta, RangeCalls calls, TimeProvider ti
     /// <param name="timeout">The time for all attempts.</param>
     /// <param name="failedOverAt">
     /// The last forced failover that the writer knows; null if the write depends on no earlier rows. After another one the write fails like a false condition,
-    /// because the rows that it continues may be lost.
+    /// because the rows that it continues may be lost. If an earlier attempt got no answer, its outcome stays unknown: the successor may have it.
     /// </param>
     public ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite[] writes, IdempotencyStamp? stamp, bool mayRepeatStamp, TimeSpan timeout, Timestamp? failedOverAt = null) =>
         timeout <= TimeSpan.Zero
@@ -36,7 +36,7 @@ internal sealed class SagaRows(MetaCache meta, RangeCalls calls, TimeProvider ti
             {
                 null => new(WriteResult.Failed(NotCreated(keyspace))),
                 var map when failedOverAt is { } known && known != map.Keyspace.FailedOverAt =>
-                    new(WriteResult.Failed(Failure.NotApplied(ErrorCode.VersionMismatch, $"keyspace {keyspace} was failed over"))),
+                    new(WriteResult.Failed(sent.Unanswered ?? Failure.NotApplied(ErrorCode.VersionMismatch, $"keyspace {keyspace} was failed over"))),
                 var map => WriteAsync(map.Find(writes[0].Key.Span), writes, stamp, sent),
             },
             new TimeBudget(time, timeout),
