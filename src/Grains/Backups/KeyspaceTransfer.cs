@@ -21,6 +21,10 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     public static KeyspaceMap Find(MetaSnapshot snapshot, KeyspaceMap map) =>
         snapshot.FindKeyspace(map.Keyspace.Name) is { IsGoing: false } found && found.Ranges[0].Id == map.Ranges[0].Id ? found : throw Deleted(map.Keyspace.Name);
 
+    /// <summary>Whether enough replicas have restored states: a majority in every region, because a read at level local asks only its own.</summary>
+    public static bool IsRestored(MetaSnapshot snapshot, RangeDescriptor partition, Predicate<Guid> hasStates) => PartitionPages.IsQuorum(
+        new PartitionConfiguration(partition.Generation, partition.Replicas, [], []) { Regions = EventualPartitions.RegionsOf(snapshot, partition.Nodes) }, hasStates);
+
     /// <summary>Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.</summary>
     public IAsyncEnumerable<ExportPage> ReadAsync(JobRun run, KeyspaceMap map, Timestamp after, Timestamp upTo, bool changesOnly) =>
         map.Keyspace.Family == KeyspaceFamily.Strong
@@ -35,6 +39,8 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
+        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.KnowsRegions)) // some node cannot read a version that names its writer
+            rows = rows.Select(row => row with { Version = row.Version with { Value = StoredValue.WithoutWriter(row.Version.Value) } });
         foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
         {
             var versions = VersionBlock.Encode(ofRange);
@@ -118,13 +124,14 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     /// <summary>The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by comparison once the keyspace serves.</summary>
     private async Task MergeAsync(RangeDescriptor range, KeyState[] states)
     {
-        var requests = range.Replicas.Select(replica => transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states))).ToArray();
-        if (await QuorumAnswers.CollectAsync(requests, some => some.Count(answer => answer?.Outcome == EventualOutcome.Done) >= EventualLevel.Quorum.Needed(requests.Length), time) is null)
+        var requests = range.Replicas.Select(async replica =>
+            (replica.Id, IsDone: await transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states)) is { Outcome: EventualOutcome.Done }));
+        if (await QuorumAnswers.CollectAsync(requests, some => IsRestored(meta.Current!, range, id => Array.Exists(some, answer => answer.IsDone && answer.Id == id)), time) is null)
             throw NoQuorum(range);
     }
 
     private static GrainDbException NoQuorum(RangeDescriptor range) =>
-        BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': fewer than a majority of its replicas answer");
+        BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': fewer than a majority of its replicas answer in some region");
 
     private static GrainDbException Deleted(string keyspace) => BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{keyspace}' was deleted meanwhile");
 }
