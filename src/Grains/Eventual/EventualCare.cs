@@ -197,15 +197,8 @@ internal sealed class EventualCare(
 
     private bool IsWhole(EventualPartition partition) => partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
 
-    /// <summary>
-    /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the others would then refuse its states. The wait for a lost
-    /// node ends, unless its whole region has left: that region may be cut off, and hold the only copies of what it writes meanwhile.
-    /// </summary>
     private bool HasLeft(EventualPartition partition) =>
-        meta.Current is { } snapshot && (snapshot.FindMove(partition.Range.Id)?.Leaving ?? []).Any(replica =>
-            !snapshot.IsGone(replica.Node)
-            || (snapshot.Members.Any(member => member.Name == replica.Node)
-                && (live.Find(replica.Node) is not null || EventualPartitions.IsGivenUp(snapshot, partition.Range, replica.Node))));
+        meta.Current is { } snapshot && EventualPartitions.AwaitsHandOver(snapshot, partition.Range, name => live.Find(name) is not null);
 
     private PartitionCare CareOf(RangeId partition) => _cares.GetOrAdd(partition, _ => new PartitionCare());
 }

@@ -51,9 +51,13 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
         return regions.Exists(region => region.HasEnough) && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
     }
 
-    /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
-    public static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
-        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
+    /// <summary>
+    /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the others would then refuse its states. The wait for a lost
+    /// node ends, unless the partition has no replica in its region now: that region may be cut off, and hold the only copies of what it writes meanwhile.
+    /// </summary>
+    public static bool AwaitsHandOver(MetaSnapshot snapshot, RangeDescriptor range, Func<string, bool> isLive) => (snapshot.FindMove(range.Id)?.Leaving ?? []).Any(left =>
+        snapshot.Members.Any(member => member.Name == left.Node)
+        && (!snapshot.Lost.Contains(left.Node) || isLive(left.Node) || range.Nodes.All(name => snapshot.RegionOf(name) != snapshot.RegionOf(left.Node))));
 
     /// <summary>Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.</summary>
     public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
@@ -61,6 +65,10 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
         var regions = nodes.Distinct(StringComparer.Ordinal).Where(name => snapshot.RegionOf(name) is not null).ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
         return regions.Values.Distinct(StringComparer.Ordinal).Count() > 1 ? regions : null;
     }
+
+    /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
+    private static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
+        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
 
     private static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) => [.. replicas.Where(replica => !snapshot.Lost.Contains(replica.Node))];
 
