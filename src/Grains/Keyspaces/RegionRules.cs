@@ -72,10 +72,12 @@ internal static class RegionRules
         regions.Home is null ? [] : regions.Rules.Prepend(new HomeRule("", regions.Home) { Survive = regions.Survive, Readers = regions.Readers });
 
     /// <summary>The region of a new keyspace that names none. The database's own keyspaces are at home with the meta range, whichever node creates them.</summary>
+    /// <remarks>While that region is lost, they go to the first one that is not.</remarks>
     public static string RegionForNew(MetaSnapshot snapshot, string keyspace, string ownRegion)
     {
         var isOwn = keyspace.StartsWith("system.", StringComparison.Ordinal) || keyspace is SystemKeyspaces.Default or SystemKeyspaces.Cache;
-        var first = snapshot.Regions.Prepend(snapshot.FindKeyspace(SystemKeyspaces.Meta)?.Keyspace.Regions?.Home ?? "").FirstOrDefault(snapshot.Rings.ContainsKey);
+        var first = snapshot.Regions.Prepend(snapshot.FindKeyspace(SystemKeyspaces.Meta)?.Keyspace.Regions?.Home ?? "")
+            .FirstOrDefault(region => snapshot.Rings.GetValueOrDefault(region)?.Nodes.Any(node => !snapshot.Lost.Contains(node.Name)) == true);
         return isOwn || !snapshot.Rings.ContainsKey(ownRegion) ? first ?? ownRegion : ownRegion;
     }
 

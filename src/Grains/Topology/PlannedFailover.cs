@@ -25,7 +25,8 @@ internal sealed class PlannedFailover(MetaRequests meta, LiveNodes live, RuleMov
         {
             var snapshot = await meta.RefreshAsync(cancellationToken);
             var changed = Rewrite(snapshot, region, to, keyspace);
-            if (Array.Find([region, to], name => !snapshot.Members.Any(node => node.Region == name && live.Find(node.Name) is not null)) is { } silent)
+            string[] needed = changed.Exists(row => HasAllVotersIn(snapshot, row.Name, region)) ? [region, to] : [to];
+            if (Array.Find(needed, name => !snapshot.Members.Any(node => node.Region == name && live.Find(node.Name) is not null)) is { } silent)
                 throw Failed(ErrorCode.RegionUnreachable, $"no node of region {silent} answers, and a planned failover needs both regions");
             var rows = changed.Select(row => MetaChange.Put(row, KeyspaceState.Active)).Concat(OperationRow.ForgetOld(snapshot));
             if (!await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows.Append(MetaChange.Put(MetaRows.OperationKey(operation.Id), operation)), cancellationToken))
@@ -66,6 +67,10 @@ internal sealed class PlannedFailover(MetaRequests meta, LiveNodes live, RuleMov
 
         return changed;
     }
+
+    /// <summary>Ranges that survive a region can leave it although it is silent.</summary>
+    private static bool HasAllVotersIn(MetaSnapshot snapshot, string keyspace, string region) =>
+        RegionRules.AllRules(SystemRegions.RegionsOf(snapshot, snapshot.FindKeyspace(keyspace)!)!).Any(rule => rule.Home == region && rule.Survive == Survival.Node);
 
     private static HomeRule Rehome(HomeRule rule, string to, bool oldHomeReads) =>
         rule with { Home = to, Readers = [.. rule.Readers.Where(reader => reader != to).Concat(oldHomeReads ? [rule.Home] : [])] };

@@ -8,6 +8,7 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -58,6 +59,51 @@ public sealed class HomeTests
         Assert.Equal(("us1", "us1 ap1 eu1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
         await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<LocalRanges>().Find(RangeId.Meta) is not null));
         Assert.Equal("1", await http.GetStringAsync("/v1/kv/carts/c", Token));
+    }
+
+    [LongFact]
+    public async Task After_a_planned_failover_of_two_regions_the_old_one_can_go_and_a_backup_has_the_rules()
+    {
+        using var backups = new TestDirectory();
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions
+        {
+            Regions = ["eu", "us"],
+            Patience = Hanging.Limit,
+            ConfigureNode = silo => silo.Services.Node.BackupDirectory = backups.Path,
+        });
+        var us = cluster.Nodes[3];
+        us.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        await SendAsync(us.Http, HttpMethod.Put, "/v1/keyspaces/shop", """{"regions":{"home":"eu","readers":["us"],"rules":[{"prefix":"us/","home":"us"}]}}""", HttpStatusCode.Created);
+
+        using var stop = new CancellationTokenSource();
+        var writing = CountAsync(us.Http, stop.Token);
+        try
+        {
+            await UntilDoneAsync(cluster, us.Http, (await us.Services.GetRequiredService<PlannedFailover>().BeginAsync("eu", "us", keyspace: null, Token)).Id);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+        }
+
+        var written = (await writing).ToString(CultureInfo.InvariantCulture);
+        foreach (var keyspace in new[] { "shop", SystemKeyspaces.Default, SystemKeyspaces.Meta, SystemKeyspaces.Payments })
+            Assert.DoesNotContain("eu", await NodesAsync(cluster, keyspace), StringComparison.Ordinal);
+        var jobs = us.Services.GetRequiredService<IBackups>();
+        await UntilDoneAsync(cluster, jobs, await jobs.BeginBackupAsync(new BackupRequest("b"), idempotency: null, Token));
+        await UntilDoneAsync(cluster, jobs, await jobs.BeginRestoreAsync(new RestoreRequest("b", Keyspace: "shop", As: "copy"), idempotency: null, Token));
+        var copy = await us.Http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/copy", Token);
+        Assert.Equal("""{"home":"us","survive":"node","readers":["eu"],"rules":[{"prefix":"us/","home":"us","survive":"node","readers":[]}]}""", copy.GetProperty("regions").GetRawText());
+
+        await cluster.CutRegionAsync("eu");
+        await SendAsync(us.Http, HttpMethod.Put, "/v1/keyspaces/later", """{"regions":{"home":"us"}}""", HttpStatusCode.Created);
+        Assert.Equal((written, written), (await us.Http.GetStringAsync("/v1/kv/shop/a", Token), await us.Http.GetStringAsync("/v1/kv/copy/us%2Fa", Token)));
+    }
+
+    private static async Task UntilDoneAsync(GrainDbCluster cluster, IBackups jobs, BegunJob begun)
+    {
+        await cluster.UntilAsync(async () => await jobs.GetJobAsync(begun.Job.Id, Token) is not { State: BackupJobState.Running });
+        Assert.Equal(BackupJobState.Done, (await jobs.GetJobAsync(begun.Job.Id, Token))?.State);
     }
 
     private static async Task ChangeRulesAsync(GrainDbCluster cluster, HttpClient http)
