@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Maintenance;
 /// it. The range's log is authoritative; its row in the meta range follows, and replicas that take no part any more are deleted after that. After a crash in between, the
 /// next leader goes on from the log and the row.
 /// </summary>
-internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes live, IGrainFactory grains, TimeProvider time, ILogger<ReplicaCare> logger)
+internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes live, LeaderHandover handover, IGrainFactory grains, TimeProvider time, ILogger<ReplicaCare> logger)
 {
     /// <summary>Ranges that this node moves at a time: each is read from its disk and sent over its network beside what clients want.</summary>
     private const int MaxMovesAtOnce = 2;
@@ -220,22 +220,28 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
 
     private bool IsRemoved(string name) => meta.Current?.FindNode(name) is null or { State: NodeState.Removed };
 
+    /// <remarks>
+    /// A replica refuses if it has promised a higher epoch than the leader's. Old voters can do that among themselves, if all were replaced and have not learned it yet. Then
+    /// the leader campaigns again, which raises its epoch.
+    /// </remarks>
     private async Task DeleteOldAsync(RangeLeader leader, CancellationToken stopping)
     {
         var snapshot = await meta.RefreshAsync(stopping);
         if (snapshot.FindMove(leader.Range) is not { IsReached: true, Leaving: { } leaving } move)
             return;
-        var kept = new List<ReplicaDescriptor>();
-        foreach (var replica in leaving)
+        var (kept, isOutbid) = (new List<ReplicaDescriptor>(), false);
+        foreach (var replica in leaving.Where(replica => !IsRemoved(replica.Node)))
         {
-            if (!IsRemoved(replica.Node)
-                && (live.Find(replica.Node) is null || await grains.GetGrain<INodeGrain>(replica.Node).RemoveReplicaAsync(leader.Range, replica.Id, leader.Epoch) is not null))
-            {
-                kept.Add(replica);
-            }
+            var isLive = live.Find(replica.Node) is not null;
+            if (isLive && await grains.GetGrain<INodeGrain>(replica.Node).RemoveReplicaAsync(leader.Range, replica.Id, leader.Epoch) is null)
+                continue;
+            kept.Add(replica);
+            isOutbid |= isLive;
         }
 
         if (kept.Count < leaving.Length)
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.MoveKey(leader.Range), move with { Leaving = [.. kept] })], stopping);
+        if (isOutbid && leader is { IsStopped: false, HasLease: true })
+            await handover.RunAsync(leader, node.Name, stopping);
     }
 }

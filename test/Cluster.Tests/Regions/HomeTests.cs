@@ -156,8 +156,19 @@ public sealed class HomeTests
         return count;
     }
 
-    private static Task UntilDoneAsync(GrainDbCluster cluster, HttpClient http, string? operation) =>
-        cluster.UntilAsync(async () => (await http.GetFromJsonAsync<JsonElement>($"/v1/operations/{operation}", Token)).GetProperty("state").GetString() == "done");
+    private static async Task UntilDoneAsync(GrainDbCluster cluster, HttpClient http, string? operation)
+    {
+        try
+        {
+            await cluster.UntilAsync(async () => (await http.GetFromJsonAsync<JsonElement>($"/v1/operations/{operation}", Token)).GetProperty("state").GetString() == "done");
+        }
+        catch (TimeoutException exception)
+        {
+            var moves = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).Moves.Where(move => move is not { IsReached: true, Leaving: null or [] });
+            var stuck = await Task.WhenAll(moves.Select(async move => Encoding.UTF8.GetString(MetaRows.Encode(move)) + await http.GetStringAsync($"/v1/ranges/{move.Range}", Token)));
+            throw new TimeoutException($"{string.Join('\n', stuck)}\n{exception.Message}", exception);
+        }
+    }
 
     /// <summary>The first node of each range, and then the others by name: their order follows that in which the regions happened to join.</summary>
     private static async Task<string> NodesAsync(GrainDbCluster cluster, string keyspace)
