@@ -116,7 +116,7 @@ internal static partial class FailoverLog
     [LoggerMessage(2561, LogLevel.Information, "range {Successor}: begun from the reader of range {Range} at {UpTo}")]
     public static partial void Filled(ILogger logger, RangeId successor, RangeId range, Timestamp upTo);
 
-    [LoggerMessage(2562, LogLevel.Warning, "range {Range} was failed over; its {Writes} lost writes are listed under /v1/conflicts?keyspace={Keyspace}")]
+    [LoggerMessage(2562, LogLevel.Warning, "range {Range} was failed over; its lost writes ({Writes}) are listed under /v1/conflicts?keyspace={Keyspace}")]
     public static partial void Listed(ILogger logger, RangeId range, long writes, string keyspace);
 
     [LoggerMessage(2563, LogLevel.Warning, "failover {Failover}: this node could not do its part, and tries again: {Reason}")]

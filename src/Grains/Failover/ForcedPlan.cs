@@ -60,8 +60,8 @@ internal sealed class ForcedPlan
     {
         if (FindLeft(sources) is [_, ..] left)
         {
-            yield return $"{left.Count} ranges of {Name(left)} have no reader that can serve the timestamp, or are being split. They are not failed over, "
-                + $"and are unavailable until {_request.Region} is back.";
+            yield return $"Ranges that are being split, or have no reader that can serve the timestamp, are not failed over. They are unavailable until {_request.Region} "
+                + $"is back: {left.Count} of {Name(left)}.";
         }
 
         if (_stranded.Count > sources.Count)
