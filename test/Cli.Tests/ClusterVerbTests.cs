@@ -24,6 +24,18 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task A_keyspace_is_created_with_the_regions_of_the_options()
+    {
+        var region = fixture.Cluster.Nodes[0].Region;
+
+        var created = await _user.SucceedsAsync("keyspace", "create", "homed", "--home", region, "--rule", $"a=/={region}", "--json");
+
+        Assert.Contains($$""" "rules":[{"prefix":"a=/","home":"{{region}}","survive":"node","readers":[]}] """.Trim(), created.Text, StringComparison.Ordinal);
+        Assert.Contains("0 splits and change 0 ranges", (await _user.SucceedsAsync("keyspace", "move", "homed", "--home", region)).Text, StringComparison.Ordinal);
+        await _user.FailsAsync(3, "no region 'moon'", "keyspace", "create", "far", "--eventual", "lww", "--in", "moon");
+    }
+
+    [Fact]
     public async Task A_plan_shows_what_a_new_node_would_get() =>
         Assert.Matches(@"\nextra +- +[45]\d\.\d% +\d+ replicas, .* nothing\n", (await _user.SucceedsAsync("plan", "--add", "extra=3")).Text);
 

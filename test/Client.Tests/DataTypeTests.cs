@@ -38,6 +38,12 @@ public sealed class DataTypeTests(ClusterFixture fixture)
         Assert.Empty(await maps.GetAsync(key, Ending));
     }
 
+    [Theory]
+    [InlineData(KeyspaceKind.Strong, "readers names the home 'moon'")]
+    [InlineData(KeyspaceKind.Counters, "'moon' is named twice")]
+    public async Task The_regions_of_a_new_keyspace_reach_the_database(KeyspaceKind kind, string refusal) =>
+        Assert.Contains(refusal, (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceInAsync("far", ["moon", "moon"], kind, Ending))).Detail, StringComparison.Ordinal);
+
     [Fact]
     public async Task A_register_has_its_newest_value()
     {

@@ -72,7 +72,9 @@ public sealed class BackupFileTests : IDisposable
         var read = ManifestCodec.Decode(ManifestCodec.Encode(new(default, default, default, 1, null, [new(saved, 1, [[]], false, default, new(8, 0, ""))])))!.Parts[0].Keyspace;
 
         Assert.Equal(saved.SplitKeys, read.SplitKeys);
-        Assert.Equivalent(saved.Regions, read.Regions, strict: true);
+        var (regions, readRule) = (read.Regions!, Assert.Single(read.Regions!.Rules));
+        Assert.Equal(("eu", Survival.Region, "us", "sa", true), (regions.Home, regions.Survive, regions.Readers.Single(), regions.Copies.Single(), regions.IsPinned));
+        Assert.Equal(("us/", "us", Survival.Region, "ap"), (readRule.Prefix, readRule.Home, readRule.Survive, readRule.Readers.Single()));
         Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys, Regions = saved.Regions });
         var notSaved = typeof(KeyspaceDescriptor).GetProperties().Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
         Assert.Equal([nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
