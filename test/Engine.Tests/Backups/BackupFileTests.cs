@@ -77,7 +77,7 @@ public sealed class BackupFileTests : IDisposable
         Assert.Equal(("us/", "us", Survival.Region, "ap"), (readRule.Prefix, readRule.Home, readRule.Survive, readRule.Readers.Single()));
         Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys, Regions = saved.Regions });
         var notSaved = typeof(KeyspaceDescriptor).GetProperties().Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
-        Assert.Equal([nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
+        Assert.Equal([nameof(usual.FailedOverAt), nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
     }
 
     [Theory]
