@@ -33,7 +33,7 @@ const onlyRegion = ({ name, nodes }) => [
     card('This database has one region',
         h('p', 'The region ', h('strong', text(name)), ` has ${count(nodes.length, 'node')}. With more regions, this page shows who is how far behind whom, and fails a region over.`),
         h('p.muted', 'A node joins another region with --region. To try three regions in one process:'),
-        code('graindb --regions eu,us,ap --region-delay 40ms --data regions')),
+        code('graindb --data regions \\\n    --regions eu,us,ap')),
 ];
 
 function verdictOf(regions) {
