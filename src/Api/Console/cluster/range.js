@@ -27,8 +27,9 @@ const regionsByNode = () => new Map(watchNodes().value?.map(node => [node.name, 
 
 const undecidedTable = range => table(range.undecided, [
     { title: 'Transaction', cell: transaction => h('code', text(transaction.id)) },
-    { title: 'Waits for', cell: ({ anchorReachable, anchorRegion }) => anchorReachable ? badge('plain', 'its decision') : badge('bad', `region ${anchorRegion}`) },
+    { title: 'Waits for', cell: ({ anchorReachable }) => anchorReachable ? badge('plain', 'its decision') : badge('bad', 'a silent region') },
     { title: 'Decided by', cell: ({ anchor }) => to('ranges', { id: anchor }, `range ${anchor}`) },
+    { title: 'In region', cell: ({ anchorRegion }) => anchorRegion ? to('regions', {}, text(anchorRegion)) : UNKNOWN },
     { title: 'Prepared for', kind: 'number', metric: '/v1/ranges: ageMs', cell: transaction => duration(transaction.ageMs / 1000) },
 ]);
 
@@ -44,7 +45,7 @@ const replicaTable = (range, regions) => table(range.replicas, [
     { title: 'Problem', kind: 'wide', cell: replica => fullText(replica.detail ?? 'none') },
     { title: 'Log position', kind: 'number', metric: '/v1/ranges: lsn', cell: replica => number(replica.lsn || null) },
     { title: 'Lag, records', kind: 'number', metric: 'graindb_replica_lag', cell: replica => number(lagOf(range, [replica])) },
-    may('operator') && range.family === 'strong' && {
+    may('operator') && range.family === 'strong' && range.replicas.some(replica => mayLead(range, replica, regions)) && {
         title: 'Action',
         kind: 'buttons',
         cell: replica => mayLead(range, replica, regions) && button('Make leader', () => handOver(range, replica.node), `Make leader: ${replica.node}`),

@@ -7,6 +7,7 @@ import { count, exactTime, listed, number, timeOfVersion } from '../base/format.
 import { button, choice, field, fullText, problem, table, text } from '../base/widgets.js';
 
 const SECONDS = 60;
+const MAX_OPEN_ROWS = 8;
 const MODES = {
     planned: 'Planned: the data moves while both regions work. No write is lost.',
     forced: 'Forced: the ranges go on from their readers, and the last writes are lost. You see which before anything changes.',
@@ -59,12 +60,15 @@ const confirmForced = (region, body, preview) => ask({
     done: 'The forced failover has begun.',
 });
 
-const section = (title, rows, columns) => rows.length > 0 && h('section', { 'aria-label': title }, h('h3', title), table(rows, columns));
+/** A long list begins closed, so that it does not push the others out of sight. */
+const section = (title, rows, columns) => rows.length > 0 && h('section', { 'aria-label': title },
+    h('details', { open: rows.length <= MAX_OPEN_ROWS }, h('summary', `${title} (${number(rows.length)})`), table(rows, columns)));
 
 const loss = (region, { mayStillServe, warnings, keyspaces, lost, tornTransactions, withoutReader }) => [
+    h('p', `The readers have ${count(keyspaces.reduce((sum, keyspace) => sum + keyspace.knownLostWrites, 0), 'such write')}. ${region} may have more.`),
     mayStillServe && warnings.length === 0 && problem(`${region} may still take writes. They are lost too.`),
     warnings.length > 0 && h('ul.warnings', warnings.map(warning => h('li', fullText(warning)))),
-    section('What fails over', keyspaces, [
+    section('What fails over', keyspaces.toSorted((left, right) => right.knownLostWrites - left.knownLostWrites), [
         { title: 'Keyspace', cell: keyspace => text(keyspace.name) },
         { title: 'Ranges', kind: 'number', cell: keyspace => number(keyspace.ranges) },
         { title: 'Known lost writes', kind: 'number', cell: keyspace => number(keyspace.knownLostWrites) },
