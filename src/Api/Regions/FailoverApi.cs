@@ -39,8 +39,10 @@ internal sealed class FailoverApi(IFailover failover, ApiOptions options)
             throw BadInput.Request("to is missing; it is the region that becomes the home.");
         if (body.To == region)
             throw BadInput.Request("to is the region that is failed over; name another one.");
+        if (body.LeaveOut is not null && body.Mode != Forced)
+            throw BadInput.Request("leaveOut belongs to a forced failover. A planned one moves all ranges.");
         return body.Keyspace is null || KeyspaceName.IsValid(body.Keyspace)
-            ? new(region, body.To, body.Keyspace)
+            ? new(region, body.To, body.Keyspace) { LeaveOut = body.LeaveOut }
             : throw BadInput.Request($"keyspace is '{QueryParameters.Shorten(body.Keyspace)}'; it must be {KeyspaceName.Rule}.");
     }
 

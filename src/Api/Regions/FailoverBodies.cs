@@ -17,6 +17,9 @@ internal sealed record FailoverBody
 
     [Description("Confirms a forced failover: the timestamp of its preview, 16 hex digits. Without it the answer is the preview, and nothing is done.")]
     public string? AcceptLossAfter { get; init; }
+
+    [Description("Ids of ranges that a forced failover leaves out: those in the preview's withoutReader. Any other range that should have a reader must serve the timestamp.")]
+    public IReadOnlyList<long>? LeaveOut { get; init; }
 }
 
 /// <summary>What a forced failover would do now.</summary>

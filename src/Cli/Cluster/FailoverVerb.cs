@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
@@ -12,6 +13,7 @@ internal sealed class FailoverVerb : Verb
     private readonly Option<string> _keyspace = OptionTypes.Text("--keyspace", "NAME", "Only this keyspace.");
     private readonly Option<bool> _force = OptionTypes.Flag("--force", "The region is lost. Shows what a failover would lose.");
     private readonly Option<string> _acceptLoss = OptionTypes.Text("--accept-loss-after", "TIMESTAMP", "With --force: fail over, and lose all later writes.");
+    private readonly Option<string> _leaveOut = OptionTypes.Text("--leave-out", "RANGES", "With --force: ids of ranges that are not failed over, separated by commas.");
     private readonly Option<bool> _noWait = Operations.NoWaitOption();
 
     public FailoverVerb()
@@ -26,6 +28,7 @@ internal sealed class FailoverVerb : Verb
         Add(_keyspace);
         Add(_force);
         Add(_acceptLoss);
+        Add(_leaveOut);
         Add(_noWait);
     }
 
@@ -34,8 +37,11 @@ internal sealed class FailoverVerb : Verb
         var (isForced, acceptLossAfter) = (context.Get(_force), context.Get(_acceptLoss));
         if (!isForced && acceptLossAfter is not null)
             throw new VerbException("--accept-loss-after needs --force.");
+        var leaveOut = context.Get(_leaveOut)?.Split(',').Select(ParseRange).ToArray();
+        if (!isForced && leaveOut is not null)
+            throw new VerbException("--leave-out needs --force.");
         var to = context.Get(_to) ?? throw new VerbException("Name the new home with --to.");
-        var body = new { mode = isForced ? "forced" : "planned", to, keyspace = context.Get(_keyspace), acceptLossAfter };
+        var body = new { mode = isForced ? "forced" : "planned", to, keyspace = context.Get(_keyspace), acceptLossAfter, leaveOut };
         var answer = await context.Connection.ChangeAsync(HttpMethod.Post, $"/v1/regions/{Uri.EscapeDataString(context.Get(_region))}/failover", body, cancellationToken);
         if (!isForced || acceptLossAfter is not null)
             return await Operations.FollowAsync(context, answer.Text("id"), answer, !context.Get(_noWait), cancellationToken);
@@ -45,6 +51,10 @@ internal sealed class FailoverVerb : Verb
             Print(context.Output, answer);
         return ExitCode.Success;
     }
+
+    private static long ParseRange(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var range)
+        ? range
+        : throw new VerbException($"--leave-out has '{text}'; it must be ids of ranges, like 7,12.");
 
     private static void Print(Output output, JsonElement preview)
     {
@@ -58,6 +68,7 @@ internal sealed class FailoverVerb : Verb
         output.Line($"All writes after {preview.Text("at")} would be lost, and {Shown.Count(preview.Items("tornTransactions").Count, "known transaction")} torn. --json has the details.");
         foreach (var warning in preview.Items("warnings"))
             output.Line(warning.GetString()!);
-        output.Line($"To fail over, add --accept-loss-after {preview.Text("acceptLossAfter")}.");
+        var left = string.Join(',', preview.Items("withoutReader").Select(range => range.Text("range")));
+        output.Line($"To fail over, add --accept-loss-after {preview.Text("acceptLossAfter")}{(left.Length == 0 ? "" : " --leave-out " + left)}.");
     }
 }

@@ -11,7 +11,7 @@ namespace GrainDb.Grains.Failover;
 
 /// <summary>
 /// Does this node's part of forced failovers, for each replica of a replaced range: (1) it stops the replica; (2) it fills the successor, if the replica is its source;
-/// (3) it lists the lost writes and deletes the replica. Every step can be repeated, so after a crash the node begins again at the first.
+/// (3) it lists the lost writes; (4) it deletes the replica when the successor has its replicas. Every step can be repeated, so after a crash the node begins again at the first.
 /// </summary>
 internal sealed class FailoverCare(
     NodeOptions node,
@@ -27,6 +27,7 @@ internal sealed class FailoverCare(
     private const int MaxFilledAtOnce = 4;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RoundInOneRegion = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
 
     private string? _dropped;
@@ -41,6 +42,7 @@ internal sealed class FailoverCare(
         {
             while (await timer.WaitForNextTickAsync(stopping))
             {
+                timer.Period = meta.Current is { Regions.Count: <= 1 } ? RoundInOneRegion : Round;
                 if (meta.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
                     continue;
                 var held = storage.Replicas.Keys.Select(range => snapshot.FindSuccession(new RangeId(range))).OfType<SuccessionRow>().ToList();
@@ -65,8 +67,8 @@ internal sealed class FailoverCare(
     }
 
     /// <summary>
-    /// The old home may still want to send commits that the successors have lost. So it drops all decisions that wait, as in a crash; anchors send theirs again. It
-    /// does that in two rounds, because coordinators were about to add some.
+    /// A coordinator in any region may still want to send commits that the successors have lost. So each node drops all decisions that wait, as in a crash; anchors send
+    /// theirs again. It does that in two rounds, because coordinators were about to add some.
     /// </summary>
     private void DropDecisions(MetaSnapshot snapshot)
     {
@@ -86,8 +88,15 @@ internal sealed class FailoverCare(
     private async Task ListAsync(MetaSnapshot snapshot, List<SuccessionRow> held, CancellationToken stopping)
     {
         foreach (var succession in held.Where(succession => !replicas.MustFill(succession)))
-            await TryAsync(succession.Failover, () => replicas.ListAndDeleteAsync(snapshot, succession, stopping), stopping);
-        if (snapshot.Failovers.FirstOrDefault(row => row.Unlisted.Contains(node.Name, StringComparer.Ordinal) && !held.Exists(old => old.Failover == row.Id)) is not { } listed)
+        {
+            if (!replicas.IsListed(succession))
+                await TryAsync(succession.Failover, () => replicas.ListAsync(snapshot, succession, stopping), stopping);
+            if (replicas.IsListed(succession) && !ReplacedReplicas.MustKeep(snapshot, succession.Range.Id))
+                await TryAsync(succession.Failover, () => replicas.DeleteAsync(succession.Range.Id), stopping);
+        }
+
+        var unlisted = held.FindAll(succession => !replicas.IsListed(succession));
+        if (snapshot.Failovers.FirstOrDefault(row => row.Unlisted.Contains(node.Name, StringComparer.Ordinal) && !unlisted.Exists(old => old.Failover == row.Id)) is not { } listed)
             return;
         var row = MetaChange.Put(MetaRows.FailoverKey(listed.Id), listed with { Unlisted = [.. listed.Unlisted.Where(name => name != node.Name)] });
         await TryAsync(listed.Id, () => meta.TryChangeAsync(snapshot, snapshot.Catalog, [row], stopping), stopping);

@@ -27,6 +27,12 @@ internal sealed class ForcedFailover(
     /// <summary>How long the answer waits for the nodes to see the switch.</summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromSeconds(2);
 
+    /// <summary>The switch is written only this soon after the readers were stopped. The rest of their pause is for the write, and for their nodes to see it.</summary>
+    private static readonly TimeSpan MaxSurveyAge = TimeSpan.FromSeconds(5);
+
+    /// <summary>How far the timestamp must be above the GC thresholds while the old home can raise them. It covers a switch that outlasts the pause of the readers.</summary>
+    private static readonly TimeSpan GcMargin = TimeSpan.FromSeconds(20);
+
     public async Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken)
     {
         var (snapshot, plan) = await PlanAsync(request, cancellationToken);
@@ -52,7 +58,12 @@ internal sealed class ForcedFailover(
             [.. losses.SelectMany(loss => loss.First).OrderBy(lost => lost.Version).Take(FailoverSurveys.MaxNamed)],
             [.. torn.Take(MaxTorn)],
             plan.FindLeft(sources),
-            [.. WarnOfOldHome(plan, request), .. plan.FindWarnings(sources), .. torn.Count > MaxTorn ? [$"{torn.Count} transactions would be torn."] : Array.Empty<string>()]);
+            [
+                .. WarnOfOldHome(plan, request),
+                "A write with regions=2 is on a reader's disk, but is lost too if it lies after the timestamp.",
+                .. plan.FindWarnings(sources),
+                .. torn.Count > MaxTorn ? [$"{torn.Count} transactions would be torn."] : Array.Empty<string>(),
+            ]);
     }
 
     public async Task<OperationView> SwitchAsync(FailoverRequest request, Timestamp upTo, CancellationToken cancellationToken)
@@ -60,14 +71,16 @@ internal sealed class ForcedFailover(
         while (true)
         {
             var (snapshot, plan) = await PlanAsync(request, cancellationToken);
-            var choice = await SurveyAsync(plan, freezes: false, cancellationToken);
-            if (choice.Newest.IsZero && FindDone(snapshot, request, upTo) is { } done)
+            if (FindDone(snapshot, request, upTo) is { } done)
                 return OperationRows.View(snapshot, done, waitingFor: null); // the same request again
+            if (plan.FindFailedOverSince(upTo) is { } keyspace)
+                throw Failed(ErrorCode.PlanOutdated, $"keyspace '{keyspace}' was failed over since {upTo}. Ask for a new preview");
 
             // Only a request that can succeed stops the readers. They stop so that no new GC threshold passes the timestamp.
-            FindSources(plan, choice, upTo, request);
-            choice = await SurveyAsync(plan, freezes: true, cancellationToken);
-            var sources = FindSources(plan, choice, upTo, request);
+            FindConfirmedSources(plan, await SurveyAsync(plan, freezes: false, cancellationToken), upTo, request);
+            var frozenAt = time.GetTimestamp();
+            var choice = await SurveyAsync(plan, freezes: true, cancellationToken);
+            var sources = FindConfirmedSources(plan, choice, upTo, request);
             var operation = new OperationRow(Guid.NewGuid().ToString("N"), OperationKind.Failover, Node: null, time.GetUtcNow())
             {
                 Keyspace = request.Keyspace,
@@ -76,7 +89,7 @@ internal sealed class ForcedFailover(
             clock.TryReceive(snapshot.Version);
             var switchedAt = Timestamp.Later(clock.Now(), Timestamp.Later(choice.Known, snapshot.Failovers is [.., var last] ? last.SwitchedAt : default).Next);
             var (catalog, rows) = plan.Switch(operation, sources, upTo, switchedAt, name => live.Find(name) is not null);
-            if (!await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
+            if (time.GetElapsedTime(frozenAt) > MaxSurveyAge || !await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
                 continue;
             FailoverLog.Switched(logger, operation.Id, sources.Count, request.Region, request.To, upTo);
             var refreshed = Task.WhenAll(live.Names().Select(name => grains.GetGrain<INodeGrain>(name).RefreshViewAsync()));
@@ -113,8 +126,26 @@ internal sealed class ForcedFailover(
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 
+    /// <exception cref="GrainDbException">The failover would not be the one that the operator confirmed.</exception>
+    private IReadOnlyList<ReaderSnapshots> FindConfirmedSources(ForcedPlan plan, CutChoice choice, Timestamp upTo, FailoverRequest request)
+    {
+        if (choice.FindSources(upTo, plan.IsInNewHome) is { } found && plan.FindMissed(found) is [var first, ..] missed)
+        {
+            var detail = $"{missed.Count} ranges have no reader that can serve {upTo}, such as range {first.Id} of keyspace '{first.Keyspace}'";
+            throw Failed(ErrorCode.PlanOutdated, $"{detail}. Ask for a new preview, and pass the ranges of its withoutReader in leaveOut");
+        }
+
+        var sources = FindSources(plan, choice, upTo, request);
+        return live.Names().Any(plan.IsInOldHome) && sources.Any(source => source.Oldest.Add(GcMargin) > upTo)
+            ? throw Failed(ErrorCode.PlanOutdated, $"region {request.Region} answers, and may soon collect the versions at {upTo}. Ask for a new preview, or stop its nodes")
+            : sources;
+    }
+
     private IEnumerable<string> WarnOfOldHome(ForcedPlan plan, FailoverRequest request) =>
-        live.Names().Any(plan.IsInOldHome) ? [$"Region {request.Region} answers, and its writes after the timestamp would be lost. A planned failover loses nothing."]
+        live.Names().Any(plan.IsInOldHome) ? [
+            $"Region {request.Region} answers, and its writes after the timestamp would be lost. A planned failover loses nothing.",
+            $"Until you confirm, {request.Region} goes on committing transactions with other homes. They would be torn, and this preview cannot name them.",
+        ]
         : plan.MayStillServe ? [$"If region {request.Region} is only cut off, it goes on taking writes until it learns of the failover. They are lost too, and listed when it is back."]
         : [];
 

@@ -21,6 +21,7 @@ internal sealed class ForcedPlan
 
     private readonly MetaSnapshot _snapshot;
     private readonly FailoverRequest _request;
+    private readonly HashSet<long> _leftOut;
 
     /// <summary>The strong ranges of all keyspaces that have no majority without the region.</summary>
     private readonly List<RangeDescriptor> _stranded;
@@ -29,6 +30,7 @@ internal sealed class ForcedPlan
     public ForcedPlan(MetaSnapshot snapshot, FailoverRequest request)
     {
         (_snapshot, _request) = (snapshot, request);
+        _leftOut = [.. request.LeaveOut ?? []];
         if (WhyNot() is { } refusal)
             throw new GrainDbException(refusal);
         _stranded = [.. snapshot.Ranges.Where(range => snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong } && IsStranded(range)).OrderBy(range => range.Id.Value)];
@@ -42,7 +44,7 @@ internal sealed class ForcedPlan
 
     /// <summary>Readers from which successors may begin. A range in a split has none: only its own replicas can fill those of its other part.</summary>
     public IEnumerable<(RangeId Range, ReplicaDescriptor Reader)> Readers => Ranges
-        .Where(range => _snapshot.FindSplit(range.Id) is null && _snapshot.FindSplitInto(range.Id) is null)
+        .Where(range => !_leftOut.Contains(range.Id.Value) && _snapshot.FindSplit(range.Id) is null && _snapshot.FindSplitInto(range.Id) is null)
         .SelectMany(range => (range.Readers ?? []).Where(reader => !IsInOldHome(reader.Node)), (range, reader) => (range.Id, reader));
 
     /// <summary>Whether the region still has nodes. No other region can tell whether they run.</summary>
@@ -55,17 +57,37 @@ internal sealed class ForcedPlan
     /// <summary>The ranges that stay as they are, because they have no source.</summary>
     public IReadOnlyList<RangeDescriptor> FindLeft(IEnumerable<ReaderSnapshots> sources) => [.. Ranges.ExceptBy(sources.Select(source => source.Range), range => range.Id)];
 
+    /// <summary>The ranges without a source that the operator has not agreed to leave out. One that is not meant to have a reader needs no agreement.</summary>
+    public IReadOnlyList<RangeDescriptor> FindMissed(IEnumerable<ReaderSnapshots> sources) => [.. FindLeft(sources).Where(range => !_leftOut.Contains(range.Id.Value) && ShouldHaveReader(range))];
+
+    /// <summary>
+    /// Returns a keyspace for which the timestamp belongs to the time before its last failover; null if there is none. A range that this failover left out may have nothing
+    /// newer, so it is refused only the timestamp that was already used.
+    /// </summary>
+    public string? FindFailedOverSince(Timestamp upTo)
+    {
+        var firstIds = _snapshot.Successions
+            .GroupBy(succession => succession.Failover, succession => succession.Successor.Value, StringComparer.Ordinal)
+            .ToDictionary(ids => ids.Key, ids => ids.Min(), StringComparer.Ordinal);
+        return Ranges.FirstOrDefault(range => !_leftOut.Contains(range.Id.Value) && _snapshot.FindKeyspace(range.Keyspace)!.Failovers
+            .Any(failover => upTo == failover.UpTo || (upTo <= failover.SwitchedAt && range.Id.Value >= firstIds.GetValueOrDefault(failover.Id))))?.Keyspace;
+    }
+
     /// <summary>Tells what the failover leaves undone.</summary>
     public IEnumerable<string> FindWarnings(IReadOnlyList<ReaderSnapshots> sources)
     {
         if (FindLeft(sources) is [_, ..] left)
         {
-            yield return $"Ranges that are being split, or have no reader that can serve the timestamp, are not failed over. They are unavailable until {_request.Region} "
+            yield return $"Ranges that are being split, are in leaveOut, or have no reader that can serve the timestamp, are not failed over. They are unavailable until {_request.Region} "
                 + $"is back: {left.Count} of {Name(left)}.";
         }
 
         if (_stranded.Count > sources.Count)
+        {
             yield return $"Transactions between the failed-over ranges and those that stay in {_request.Region} can be torn. The list of torn transactions cannot name them.";
+            yield return $"Keys in other homes stay locked until {_request.Region} is back, if a range that stays there decides their open transaction.";
+        }
+
         var eventual = _snapshot.Ranges.Where(range => _snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual } && range.Nodes.All(IsInOldHome)).ToList();
         if (_request.Keyspace is null && eventual.Count > 0)
             yield return $"Eventual keyspaces that are only in {_request.Region} are unavailable until it is back: {Name(eventual)}.";
@@ -126,6 +148,9 @@ internal sealed class ForcedPlan
             return Invalid($"region {region} cannot be failed over by force: the meta range has no majority without it. That needs a third region or a witness, added while {region} answers");
         return _snapshot.AllNodesKnow(NodeRow.KnowsRegions) ? null : Failure.NotApplied(ErrorCode.Unavailable, "a node runs an earlier version, which does not know failovers; upgrade it first");
     }
+
+    private bool ShouldHaveReader(RangeDescriptor range) =>
+        (range.Readers ?? []).Any(reader => !IsInOldHome(reader.Node)) || (_snapshot.RuleOf(range) is { } rule && rule.Readers.Any(region => region != _request.Region));
 
     private bool IsStranded(RangeDescriptor range) => range.Nodes.Count(node => !IsInOldHome(node)) <= range.Replicas.Length / 2;
 

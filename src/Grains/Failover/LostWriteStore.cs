@@ -61,6 +61,11 @@ internal sealed class LostWriteStore(MetaCache meta, KeyspaceCatalog keyspaces, 
     /// <inheritdoc cref="IFailover.ListLostAsync"/>
     public async Task<LostWritePage> ListAsync(string keyspace, ReadOnlyMemory<byte> after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        // An old view may lack a failover, and the list would look complete.
+        var budget = new TimeBudget(time, timeout);
+        if (meta.Current is not { Regions.Count: <= 1 } && !await meta.TryRefreshAsync(budget.Left, cancellationToken))
+            throw new GrainDbException(meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not tell whether the keyspace was failed over; try again"));
+
         // The view comes before the rows: a node that it does not miss has stored all of its writes.
         if (meta.Current is not { } snapshot || snapshot.FindActive(keyspace) is not { Failovers.Count: > 0 } map)
             return new([], Next: null, []);
@@ -68,7 +73,7 @@ internal sealed class LostWriteStore(MetaCache meta, KeyspaceCatalog keyspaces, 
         var prefix = PrefixOf(map.Keyspace);
         byte[] start = after.IsEmpty ? prefix : [.. prefix, .. after.Span, byte.MaxValue];
         var query = new ScanQuery(start, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, Math.Min(KeyLimits.MaxScanLimit, RowsPerWrite * (limit + 1)), false, false, null);
-        var (found, hasMore) = await ScanAsync(query, limit, new TimeBudget(time, timeout), cancellationToken);
+        var (found, hasMore) = await ScanAsync(query, limit, budget, cancellationToken);
         return new(
             [.. found.Select(Decode)],
             hasMore ? found[^1][0].Key[prefix.Length..^1].ToArray() : null,
@@ -139,9 +144,10 @@ internal sealed class LostWriteStore(MetaCache meta, KeyspaceCatalog keyspaces, 
 
     private async Task StoreAsync(FailoverRow failover, List<TransactWrite> rows, CancellationToken cancellationToken)
     {
-        // It gets no readers, because the rules of its values may keep them out of other regions.
+        // It gets readers like the other system keyspaces, so it is failed over with its home. The home of an earlier failover may be lost by now.
+        var home = meta.Current is { Failovers: [.., var newest] } ? newest.To : failover.To;
         if (meta.Current?.FindKeyspace(SystemKeyspaces.Lost) is var known && known is not { State: KeyspaceState.Active })
-            await keyspaces.EnsureAsync(known?.Keyspace ?? SystemKeyspaces.LostKeyspace with { Regions = new() { Home = failover.To, IsPinned = true } }, cancellationToken);
+            await keyspaces.EnsureAsync(known?.Keyspace ?? SystemKeyspaces.LostKeyspace with { Regions = new() { Home = home } }, cancellationToken);
         if ((await transactions.TransactAsync(new TransactRequest { Writes = [.. rows] }, Patience, cancellationToken)).Failure is { } failure)
             throw new GrainDbException(failure);
     }

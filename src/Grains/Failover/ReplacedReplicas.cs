@@ -13,10 +13,18 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Failover;
 
-/// <summary>The last two uses of a replica whose range was failed over. The caller has stopped the replica. Both block, so call them on the thread pool.</summary>
+/// <summary>The last uses of a replica whose range was failed over. The caller has stopped the replica. They block, so call them on the thread pool.</summary>
 internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, ReplicaHost host, LeaderRoutes routes, LostWriteStore lost, ILogger<ReplacedReplicas> logger)
 {
     private readonly ConcurrentDictionary<RangeId, bool> _filled = new();
+    private readonly ConcurrentDictionary<RangeId, bool> _listed = new();
+
+    /// <summary>Whether the old replicas may be the only complete copies: the range that took their place does not have its replicas yet.</summary>
+    public static bool MustKeep(MetaSnapshot snapshot, RangeId range) =>
+        snapshot.FindHeir(range) is { } heir && snapshot.FindActive(heir.Keyspace) is not null && snapshot.FindMove(heir.Id) is { IsReached: false };
+
+    /// <summary>Whether this node has stored the lost writes of its replica since it started.</summary>
+    public bool IsListed(SuccessionRow succession) => _listed.ContainsKey(succession.Range.Id);
 
     /// <summary>Whether the successor may still need this node's replica.</summary>
     public bool MustFill(SuccessionRow succession) => storage.FindReplica(succession.Range.Id)?.Id == succession.Source.Id && !_filled.ContainsKey(succession.Range.Id);
@@ -46,7 +54,7 @@ internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, Re
     }
 
     /// <summary>Every replica lists what it has, so the list has each write that a majority acknowledged. A damaged replica keeps its files.</summary>
-    public async Task ListAndDeleteAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
+    public async Task ListAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
     {
         var range = succession.Range;
         if (storage.FindReplica(range.Id) is { IsOpened: true } entry && snapshot.FindHeir(range.Id) is not null && snapshot.FindActive(range.Keyspace) is { Keyspace: var keyspace })
@@ -60,8 +68,14 @@ internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, Re
                 FailoverLog.Listed(logger, range.Id, listed, range.Keyspace);
         }
 
-        await host.ForgetRangeAsync(range.Id);
-        _filled.TryRemove(range.Id, out _);
+        _listed[range.Id] = true;
+    }
+
+    public async Task DeleteAsync(RangeId range)
+    {
+        await host.ForgetRangeAsync(range);
+        _filled.TryRemove(range, out _);
+        _listed.TryRemove(range, out _);
     }
 
     private async Task<ReplicaAcceptor> OpenAsync(RangeId range, Guid replica) =>

@@ -17,9 +17,8 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     private volatile Seen? _seen;
     private volatile string? _actedOn;
 
-    /// <summary>The newest failover of this node's region, unless the node has acted on it; otherwise null.</summary>
-    public FailoverRow? FindUnanswered(MetaSnapshot snapshot) =>
-        snapshot.Failovers.LastOrDefault(failover => failover.Region == node.Region) is { } own && own.Id != _actedOn ? own : null;
+    /// <summary>The newest failover, unless this node has acted on it; otherwise null. A node in any region may have coordinated a lost commit.</summary>
+    public FailoverRow? FindUnanswered(MetaSnapshot snapshot) => snapshot.Failovers is [.., var last] && last.Id != _actedOn ? last : null;
 
     /// <summary>This node leads none of the old ranges any more, and has dropped their decisions.</summary>
     public void NoteActedOn(FailoverRow failover) => _actedOn = failover.Id;

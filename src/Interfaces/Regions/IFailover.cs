@@ -15,7 +15,7 @@ public interface IFailover
     Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken);
 
     /// <summary>Replaces each range by a successor, which begins with a reader's state at a timestamp. Later writes are lost.</summary>
-    /// <exception cref="Errors.GrainDbException"><c>PlanOutdated</c>: the readers of a range cannot serve the timestamp.</exception>
+    /// <exception cref="Errors.GrainDbException"><c>PlanOutdated</c>: a range that should have a reader cannot serve the timestamp, and the request does not leave it out.</exception>
     Task<OperationView> ForceAsync(FailoverRequest request, Timestamp acceptLossAfter, CancellationToken cancellationToken);
 
     /// <summary>Lists the writes that forced failovers took from a keyspace, newest first.</summary>
@@ -31,7 +31,11 @@ public interface IFailover
 /// <param name="Region">The old home.</param>
 /// <param name="To">The new home.</param>
 /// <param name="Keyspace">Only the ranges of this keyspace; null for all.</param>
-public sealed record FailoverRequest(string Region, string To, string? Keyspace);
+public sealed record FailoverRequest(string Region, string To, string? Keyspace)
+{
+    /// <summary>Ids of ranges that a forced failover leaves out, whether or not their readers answer; null for none.</summary>
+    public IReadOnlyList<long>? LeaveOut { get; init; }
+}
 
 /// <summary>What a forced failover would do now.</summary>
 /// <param name="AcceptLossAfter">The newest timestamp up to which the readers have everything.</param>

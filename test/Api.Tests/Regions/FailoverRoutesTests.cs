@@ -48,6 +48,7 @@ public sealed class FailoverRoutesTests : IAsyncLifetime
     [InlineData("""{"mode":"forced","to":"us","acceptLossAfter":"1970-01-01T00:00:01Z"}""")]
     [InlineData("""{"mode":"forced","to":"us","acceptLossAfter":"0000000000000000"}""")]
     [InlineData("""{"mode":"planned","to":"us","acceptLossAfter":"0000000003e80001"}""")]
+    [InlineData("""{"mode":"planned","to":"us","leaveOut":[9]}""")]
     public async Task A_wrong_failover_does_not_begin(string body)
     {
         using var answer = await _server.SendJsonAsync(HttpMethod.Post, Path, body);

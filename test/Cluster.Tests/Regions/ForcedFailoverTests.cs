@@ -69,7 +69,12 @@ public sealed class ForcedFailoverTests
         await AssertListedAsync(cluster, us, operation, written.FindAll(write => write.Version > upTo));
         await AssertBalancesAsync(eu, written, upTo);
         await cluster.UntilAsync(() => Task.FromResult(RangesOf(eu, "bank").All(range => range.Readers is [{ Node: "eu1" }] && range.Nodes.SequenceEqual(["us1"]))));
-        Assert.All(ViewOf(eu).Successions, old => Assert.Null(eu.Services.GetRequiredService<NodeStorage>().FindReplica(old.Range.Id)));
+        await cluster.UntilAsync(() => Task.FromResult(ViewOf(eu).Successions.All(old => eu.Services.GetRequiredService<NodeStorage>().FindReplica(old.Range.Id) is null)));
+
+        // The list can be failed over in its turn, and the old command still names the old operation.
+        await cluster.UntilAsync(() => Task.FromResult(RangesOf(us, SystemKeyspaces.Lost)[0].Readers is { Length: 2 }));
+        var replayed = $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}","leaveOut":[{{RangesOf(us, "alone")[0].Id.Value}}]}""";
+        Assert.Equal(operation, (await JsonAsync(us, HttpMethod.Post, Failover, replayed)).GetProperty("id").GetString());
     }
 
     [LongFact]

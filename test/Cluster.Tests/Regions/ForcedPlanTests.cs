@@ -64,6 +64,51 @@ public sealed class ForcedPlanTests
     }
 
     [Fact]
+    public void A_range_that_should_have_a_reader_is_left_out_only_if_the_request_names_it()
+    {
+        var agreed = new ForcedPlan(View, Request with { LeaveOut = [1] });
+        Assert.Empty(agreed.Readers);
+        Assert.Empty(agreed.FindMissed([]));
+        Assert.Equal(1L, Assert.Single(new ForcedPlan(View, Request).FindMissed([])).Id.Value);
+
+        Apply([Put(View.FindRange(new(1))! with { Readers = null })]); // its rule still names one
+        Assert.Equal(1L, Assert.Single(new ForcedPlan(View, Request).FindMissed([])).Id.Value);
+    }
+
+    [Fact]
+    public void A_timestamp_from_before_a_failover_is_refused_except_for_a_range_that_was_left_out()
+    {
+        Switch();
+        var switchedAt = View.Failovers[0].SwitchedAt;
+        Timestamp[] confirmed = [_upTo, switchedAt, switchedAt.Next];
+        bool IsRefused(Timestamp upTo) => new ForcedPlan(View, Request).FindFailedOverSince(upTo) is not null;
+
+        Apply([Put(View.FindRange(new(2))! with { Replicas = On("eu1") })]);
+        Assert.Equal([true, false, false], confirmed.Select(IsRefused));
+
+        Apply([Put(View.FindRange(new(5))! with { Replicas = On("eu1") })]);
+        Assert.Equal([true, true, false], confirmed.Select(IsRefused));
+    }
+
+    [Fact]
+    public void Old_replicas_stay_until_the_successor_has_its_replicas()
+    {
+        Switch();
+        Assert.True(ReplacedReplicas.MustKeep(View, new(1)));
+
+        Apply([MetaChange.Put(MetaRows.MoveKey(new(5)), View.FindMove(new(5))! with { IsReached = true })]);
+        Assert.False(ReplacedReplicas.MustKeep(View, new(1)));
+    }
+
+    [Fact]
+    public void A_node_outside_the_old_home_must_act_on_a_failover_too()
+    {
+        var fence = new FailoverFence(new NodeOptions { Name = "ap1", Region = "ap", DataDirectory = "", BootstrapNodes = ["ap1"] }, _node.Cache, _node.Clock);
+        Switch();
+        Assert.Equal("f1", fence.FindUnanswered(View)?.Id);
+    }
+
+    [Fact]
     public void A_region_with_most_voters_of_the_meta_range_is_not_failed_over()
     {
         Apply([Put(new(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, On("eu1", "eu2", "us1")))]);

@@ -55,7 +55,7 @@ const confirmForced = (region, body, preview) => ask({
     isDangerous: true,
     async run({ typed }) {
         if (typed.trim() !== preview.acceptLossAfter) throw Object.assign(new Error('That is not the timestamp of this preview.'), { outcome: 'notApplied' });
-        await failOver(region, { ...body, acceptLossAfter: preview.acceptLossAfter });
+        await failOver(region, { ...body, acceptLossAfter: preview.acceptLossAfter, leaveOut: preview.withoutReader.map(left => left.range) });
     },
     done: 'The forced failover has begun.',
 });
