@@ -124,7 +124,8 @@ internal static class OperationRows
             moves,
             isOver ? operation.Forecast : moves.Sum(move => move.Bytes ?? 0),
             isOver ? operation.Moved : moves.Sum(move => move.Moved ?? 0),
-            isOver ? null : waitingFor) { Warnings = operation.Warnings };
+            isOver ? null : waitingFor)
+        { Warnings = operation.Warnings };
     }
 
     /// <summary>The range with its replicas in the order of a target; those that the target does not name come last.</summary>

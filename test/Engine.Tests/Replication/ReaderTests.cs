@@ -89,7 +89,7 @@ public sealed class ReaderTests
         _trio.Pass(1000);
         var copied = _leader.BytesSentTo(_reader.Id);
 
-        Assert.Null(_trio.Run(_leader.ChangeMembershipAsync([.. ReplicaTrio.Configuration.Voters[..2], _reader], TimeSpan.FromSeconds(1))));
+        Assert.Null(_trio.Run(_leader.ChangeMembershipAsync([.. ReplicaTrio.Configuration.Voters[..2], _reader], TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken)));
         _leader.SetReaders([]);
         _trio.Isolate("node2");
 
