@@ -68,7 +68,7 @@ public sealed class ReadersTests
     [LongFact]
     public async Task A_reader_leaves_a_node_that_is_drained_and_becomes_a_voter_when_the_home_comes_to_it()
     {
-        await using var cluster = await StartAsync(nodes: 2);
+        await using var cluster = await StartAsync(nodes: 4);
         var eu = cluster.Nodes[0];
         await ChangeAsync(eu, HttpMethod.Put, "/v1/keyspaces/shop", """{"partitioning":"range","replicationFactor":1,"regions":{"home":"eu","readers":["us"]}}""");
         (await SendAsync(eu, HttpMethod.Put, "/v1/kv/shop/a", "regions=2", "1")).EnsureSuccessStatusCode();

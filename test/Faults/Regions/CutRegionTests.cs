@@ -32,7 +32,8 @@ public sealed class CutRegionTests
     {
         var network = RegionRun.NewNetwork();
         await using var bank = new Bank(network.HostAddressIn(region: 1));
-        await using var regions = await RegionRun.StartAsync(network, Roaming with { Clients = 3, Prefixes = [RegionRun.InEu], LongestPause = TimeSpan.FromMilliseconds(50) }, node => node.Environment = bank.Settings);
+        var first = Roaming with { Clients = 3, FirstClient = 0, Prefixes = [RegionRun.InEu], LongestPause = TimeSpan.FromMilliseconds(50) };
+        await using var regions = await RegionRun.StartAsync(network, first, node => node.Environment = bank.Settings);
         var (run, rivals) = (regions.Run, new RivalWrites(regions));
         await regions.DoAsync(HttpMethod.Put, regions.In("eu")[0], "saga-definitions/pay/1", Definition);
         await rivals.CreateAsync();
