@@ -61,5 +61,5 @@ internal static class RouteDocs
 
     public static TBuilder WithErrors<TBuilder>(this TBuilder builder, params ErrorCode[] codes)
         where TBuilder : IEndpointConventionBuilder =>
-        builder.WithMetadata(new ErrorsDoc(codes));
+        builder.WithMetadata(new ErrorsDoc(codes.Contains(ErrorCode.Unavailable) ? [.. codes.Union([ErrorCode.RegionUnreachable])] : codes));
 }

@@ -39,7 +39,7 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
 
     public async Task<IReadOnlyList<KeyspaceDescriptor>> ListAsync(CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         return
         [
             .. snapshot.KeyspaceRows

@@ -36,6 +36,10 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
     private volatile LinkConnection? _answering;
     private volatile bool _isHeard;
     private volatile bool _hasTried;
+
+    /// <summary>Whether the log has said that the link is down. It says so once for each outage.</summary>
+    private volatile bool _isTold;
+
     private long _lastCall;
 
     public string Region => region;
@@ -95,13 +99,13 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
 
     public async Task RunAsync(CancellationToken stopping)
     {
-        string? told = null;
         while (!stopping.IsCancellationRequested)
         {
             var reason = await ConnectAndServeAsync(stopping);
             _hasTried = true;
-            if (reason != told && !stopping.IsCancellationRequested)
-                LinkLog.Ended(logger, node, region, told = reason);
+            if (!_isTold && !stopping.IsCancellationRequested)
+                LinkLog.Ended(logger, node, region, reason);
+            _isTold = true;
             await Task.Delay(ConnectPause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -145,7 +149,7 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
                 Publish();
             }
 
-            _hasTried = true;
+            (_hasTried, _isTold) = (true, false);
         }
         else if (kind is FrameKind.Result or FrameKind.Exception && _waiting.TryGetValue(call, out var answer))
         {

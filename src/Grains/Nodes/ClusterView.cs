@@ -34,11 +34,11 @@ internal sealed class ClusterView(
     private static readonly TimeSpan ElectionRound = TimeSpan.FromMilliseconds(100);
 
     public async Task<RingView> GetRingAsync(CancellationToken cancellationToken) =>
-        RingPlanner.View(await meta.RefreshAsync(cancellationToken), await sizes.AskAsync(cancellationToken));
+        RingPlanner.View(await meta.RefreshUnlessCutOffAsync(cancellationToken), await sizes.AskAsync(cancellationToken));
 
     public async Task<KeyLocationView> LocateAsync(string keyspace, ReadOnlyMemory<byte> key, int replicas, CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         if (snapshot.FindActive(keyspace) is not { } map)
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         var routingKey = map.RoutingKeyOf(key);

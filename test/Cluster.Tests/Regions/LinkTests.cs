@@ -36,6 +36,8 @@ public sealed class LinkTests
 
         Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.PutAsync("/v1/kv/default/k", new StringContent("2"), Token)));
         Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.GetAsync("/v1/kv/unknown/k", Token)));
+        Assert.Contains("\"default\"", await us.Http.GetStringAsync("/v1/keyspaces", Token), StringComparison.Ordinal);
+        Assert.Contains("eu1", await us.Http.GetStringAsync("/v1/ring", Token), StringComparison.Ordinal);
         var far = us.Services.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>("eu1");
         Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(far.ReportAsync)).IsRegionUnreachable);
         Assert.Equal(HttpStatusCode.OK, (await eu.Http.PutAsync("/v1/kv/default/k", new StringContent("3"), Token)).StatusCode);
