@@ -14,7 +14,7 @@ public sealed class RangeHealthTests
     {
         var range = JsonSerializer.SerializeToElement(new { keyspace = "shop", replicas = Enumerable.Range(1, replicas).Select(number => new { node = $"n{number}", state = "member" }) });
         var judge = new RangeHealth(
-            [.. Enumerable.Repeat(JsonSerializer.SerializeToElement(new { state = "active" }), nodes)],
+            [.. Enumerable.Range(1, nodes).Select(number => JsonSerializer.SerializeToElement(new { name = $"n{number}", region = "local", state = "active" }))],
             JsonSerializer.SerializeToElement(new { keyspacesWithFewReplicas = new[] { askedForFew } }));
 
         Assert.Equal(health, judge.Of(range));

@@ -27,6 +27,14 @@ public sealed class RegionProcessTests : IDisposable
         Assert.Equal("hello", await process.AnswersAsync(urls[0] + Greeting, HttpStatusCode.OK, Token));
         await process.AnswersAsync($"{urls[1]}/health/ready", HttpStatusCode.OK, Token);
         Assert.Contains("orleans_", await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token), StringComparison.Ordinal);
+        var waited = System.Diagnostics.Stopwatch.StartNew();
+        while (await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token) is var metrics
+            && !Telemetry.DocumentedMetricsTests.OfReaders.All(name => metrics.Contains($"\n{name}{{", StringComparison.Ordinal)))
+        {
+            Assert.True(waited.Elapsed < Hanging.Limit, "the readers of the system's keyspaces show in no metric");
+            await Task.Delay(100, Token); // between two questions to another process
+        }
+
         await StopAsync(process);
         Assert.Equal(
             [$"graindb ready node=eu1 http={urls[0]}", $"graindb ready node=us1 http={urls[1]}", $"graindb region name=eu http={urls[0]}", $"graindb region name=us http={urls[1]}"],

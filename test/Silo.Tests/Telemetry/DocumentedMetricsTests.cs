@@ -13,6 +13,9 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
 {
     private const int MatchMilliseconds = 60_000;
 
+    /// <summary>These have series only where ranges have readers. <c>RegionProcessTests</c> looks them up.</summary>
+    internal static IReadOnlyList<string> OfReaders { get; } = ["graindb_reader_lag_seconds", "graindb_reader_lag_records"];
+
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
     {
@@ -25,7 +28,7 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             .SelectMany(page => MetricNames().Matches(File.ReadAllText(page)).Select(match => (Page: Path.GetRelativePath(docs, page), Name: match.Value)))
             .Distinct().ToList();
         Assert.NotEmpty(named);
-        var missing = named.Where(metric => !IsExported(metric.Name, exported)).ToList();
+        var missing = named.Where(metric => !IsExported(metric.Name, exported) && !OfReaders.Contains(metric.Name)).ToList();
         Assert.Empty(missing);
     }
 
