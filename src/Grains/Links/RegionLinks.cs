@@ -112,16 +112,22 @@ internal sealed class RegionLinks(
         while (!live.IsActive(silo.SiloAddress))
             await timer.WaitForNextTickAsync(stopping);
 
-        using var active = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        using var active = new CancellationTokenSource();
         var ended = active.Token;
         using var listening = network.Listen(stream =>
             new IncomingLink(new LinkConnection(stream, network.Delay, time), arrived.CallAsync, serializer).RunAsync(silo.SiloAddress, network.Silence * SilencesUntilClosed, ended));
-        while (live.IsActive(silo.SiloAddress))
+        try
         {
-            timer.Period = _links.IsEmpty ? IdleRound : Round;
-            await timer.WaitForNextTickAsync(stopping);
+            while (live.IsActive(silo.SiloAddress))
+            {
+                timer.Period = _links.IsEmpty ? IdleRound : Round;
+                await timer.WaitForNextTickAsync(stopping);
+            }
         }
-
-        await active.CancelAsync();
+        finally
+        {
+            // A connection that outlives its host answers pings and no calls, so the other node would never make a new one.
+            await active.CancelAsync();
+        }
     }
 }

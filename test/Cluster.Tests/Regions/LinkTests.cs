@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
+using GrainDb.Grains.Links;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -61,6 +62,26 @@ public sealed class LinkTests
         await cluster.RestartAsync(us3);
 
         Assert.Equal("1", await us3.Http.GetStringAsync("/v1/kv/late/k", Token));
+    }
+
+    [Fact]
+    public async Task Links_that_stop_while_their_silo_is_active_close_the_connections_of_other_regions()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit });
+        var services = cluster.Nodes[0].Services;
+        var network = new LoopbackRegions(new Dictionary<string, string>(StringComparer.Ordinal) { ["here"] = "eu", ["there"] = "us" }, TimeSpan.Zero);
+        using var links = ActivatorUtilities.CreateInstance<RegionLinks>(services, network.Of("here"), new FarNodes());
+        var lifecycle = ActivatorUtilities.CreateInstance<SiloLifecycleSubject>(services);
+        links.Participate(lifecycle);
+        await lifecycle.OnStart(Token);
+        Task<Stream> connecting = null!;
+        await cluster.UntilAsync(async () => (await Task.WhenAny(connecting = network.Of("there").ConnectAsync("here", Token))).IsCompletedSuccessfully);
+        await using var connection = await connecting;
+        await connection.ReadExactlyAsync(new byte[1], Token); // of the hello
+
+        await lifecycle.OnStop(Token);
+
+        await connection.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token);
     }
 
     private static async Task<string?> CodeOfAsync(Task<HttpResponseMessage> request)
