@@ -85,6 +85,7 @@ public sealed class ForcedFailoverTests
         await UntilReadersHaveAsync(cluster, us, written[0].Version);
         await cluster.CutRegionAsync("eu");
         written.AddRange(await TransferAsync(eu, 1));
+        await AssertBalancesAsync(eu, written, Timestamp.Max); // reads wait for the decision; without it a write is listed as undecided
         foreach (var node in cluster.Nodes.Where(node => node.Region == "eu"))
             await cluster.KillAsync(node);
 
