@@ -76,6 +76,7 @@ public static class GrainDbNode
         services.AddSingleton<LeaderRoutes>();
         services.AddSingleton<LeaderCampaign>();
         services.AddSingleton<LeaderHandover>();
+        services.AddSingleton<FailedHeirs>();
         services.AddSingleton<SplitCatalog>();
         services.AddSingleton<RangeSplits>();
         services.AddPart<SplitFilling>();

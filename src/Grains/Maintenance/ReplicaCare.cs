@@ -27,6 +27,7 @@ internal sealed class ReplicaCare(
     LiveNodes live,
     LocalRanges local,
     LeaderHandover handover,
+    FailedHeirs failedHeirs,
     VoterChanges voters,
     ReaderChanges readers,
     RangeSplits splits,
@@ -123,7 +124,7 @@ internal sealed class ReplicaCare(
     {
         if ((splits.FindWork(leader) ?? voters.FindWork(leader)) is { } work)
             Repair(leader, () => work(stopping));
-        else if (FindPreferredLeader(leader) is not null && MayTry(range))
+        else if (FindPreferredLeader(leader) is { } heir && !failedHeirs.MustWait(range, heir) && MayTry(range))
             _ = HandOverAsync(leader, stopping);
         else if (readers.FindWork(leader) is { } change)
             Repair(leader, () => change(stopping));

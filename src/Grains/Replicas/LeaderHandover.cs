@@ -9,7 +9,7 @@ namespace GrainDb.Grains.Replicas;
 /// lease with the heir's name, so that calls go there; (3) the heir is asked to campaign. If it is not elected, any replica may lead. After a crash in between
 /// the range has no leader until a call, or the care of another node, starts an election.
 /// </summary>
-internal sealed class LeaderHandover(ReplicaHost host, IGrainFactory grains, TimeProvider time)
+internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>How long the leader waits until the heir has everything. A candidate that lacks records fetches them while nobody can write.</summary>
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(2);
@@ -62,7 +62,9 @@ internal sealed class LeaderHandover(ReplicaHost host, IGrainFactory grains, Tim
 
     private async Task AskOrWakeAsync(RangeId range, string heir)
     {
-        if (!await AskAsync(range, heir, CancellationToken.None))
+        var isElected = await AskAsync(range, heir, CancellationToken.None);
+        failed.Note(range, heir, isElected);
+        if (!isElected)
             await grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync();
     }
 
