@@ -65,21 +65,7 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
     private static List<string> Bootstrap(int nodes, Func<int, string> nameOf) => [.. Enumerable.Range(1, Math.Min(nodes - 1 + (nodes % 2), NodeOptions.MaxBootstrapNodes)).Select(nameOf)];
 
     private static NodePlan Embedded(EmbeddedOptions options, string name, IReadOnlyList<string> bootstrap, HttpBinding http, int port, string membership) => new(
-        new NodeOptions
-        {
-            Name = name,
-            DataDirectory = Path.Combine(options.DataDirectory, name),
-            BootstrapNodes = bootstrap,
-            HttpEndpoint = http.UrlAt(IPAddress.Loopback),
-            MaxValueBytes = options.MaxValueBytes,
-            SagaHttp = options.SagaHttp,
-            SagaRetention = options.SagaRetention,
-            DeadNodeTimeout = options.DeadNodeTimeout,
-            BackupDirectory = options.BackupDirectory,
-            BackupBytesPerSecond = options.BackupBytesPerSecond,
-            MaxRangeBytes = options.MaxRangeBytes,
-            SplitAboveCores = options.SplitAboveCores,
-        },
+        NodeOf(options, name, bootstrap, http.UrlAt(IPAddress.Loopback)),
         IPAddress.Loopback,
         port,
         GatewayPort: 0,
@@ -96,29 +82,30 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
     private static NodePlan ForSingle(SingleNodeOptions options)
     {
         var free = new Queue<int>(FreePorts.Take(options.Advertise, 2));
+        var node = NodeOf(options, options.Name, options.Bootstrap, options.Http.UrlAt(options.Advertise));
+        (node.Region, node.IsWitness, node.Weight) = (options.Region, options.IsWitness, options.Weight);
         return new NodePlan(
-            new NodeOptions
-            {
-                Name = options.Name,
-                Region = options.Region,
-                IsWitness = options.IsWitness,
-                Weight = options.Weight,
-                DataDirectory = Path.Combine(options.DataDirectory, options.Name),
-                BootstrapNodes = options.Bootstrap,
-                HttpEndpoint = options.Http.UrlAt(options.Advertise),
-                MaxValueBytes = options.MaxValueBytes,
-                SagaHttp = options.SagaHttp,
-                SagaRetention = options.SagaRetention,
-                DeadNodeTimeout = options.DeadNodeTimeout,
-                BackupDirectory = options.BackupDirectory,
-                BackupBytesPerSecond = options.BackupBytesPerSecond,
-                MaxRangeBytes = options.MaxRangeBytes,
-                SplitAboveCores = options.SplitAboveCores,
-            },
+            node,
             options.Advertise,
             options.SiloPort == 0 ? free.Dequeue() : options.SiloPort,
             options.GatewayPort == 0 ? free.Dequeue() : options.GatewayPort,
             options.ClusterId,
             options.Membership);
     }
+
+    private static NodeOptions NodeOf(ServerOptions options, string name, IReadOnlyList<string> bootstrap, string url) => new()
+    {
+        Name = name,
+        DataDirectory = Path.Combine(options.DataDirectory, name),
+        BootstrapNodes = bootstrap,
+        HttpEndpoint = url,
+        MaxValueBytes = options.MaxValueBytes,
+        SagaHttp = options.SagaHttp,
+        SagaRetention = options.SagaRetention,
+        DeadNodeTimeout = options.DeadNodeTimeout,
+        BackupDirectory = options.BackupDirectory,
+        BackupBytesPerSecond = options.BackupBytesPerSecond,
+        MaxRangeBytes = options.MaxRangeBytes,
+        SplitAboveCores = options.SplitAboveCores,
+    };
 }
