@@ -92,7 +92,7 @@ public sealed class ClockComparison(string node, TimeSpan maxOffset)
         var agreeing = heard.Count(reading => !IsOff(reading));
         return agreeing * 2 > _others.Count + 1
             ? new ClockVerdict(Nearest(own, median) + now, offsets, [.. heard.Where(IsOff).Select(OffsetOf)])
-            : new ClockVerdict(null, offsets, []);
+            : new ClockVerdict(null, offsets, []) { LacksAnswers = agreeing == heard.Count };
     }
 
     /// <summary>

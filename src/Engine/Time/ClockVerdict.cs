@@ -6,6 +6,9 @@ namespace GrainDb.Engine.Time;
 /// <param name="Off">The nodes whose clocks differ from the majority by more than the maximum offset. Empty without a majority.</param>
 public sealed record ClockVerdict(DateTimeOffset? Agreed, IReadOnlyList<ClockOffset> Offsets, IReadOnlyList<ClockOffset> Off)
 {
+    /// <summary>Whether the majority is missing only because too few nodes were heard: the clocks of those agree.</summary>
+    public bool LacksAnswers { get; init; }
+
     /// <summary>Returns a node's offset if its wall clock is off, otherwise null.</summary>
     public ClockOffset? FindOff(string node) => Off.FirstOrDefault(offset => offset.Node == node);
 }

@@ -197,7 +197,7 @@ internal sealed class ClockWatch(
     private void Report()
     {
         var lead = time.Lead > HybridLogicalClock.DefaultMaxOffset;
-        var state = $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null}/{lead}/{_verdict.Offsets.Count > 1}";
+        var state = $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null && !_verdict.LacksAnswers}/{lead}/{_verdict.Offsets.Count > 1}";
         if (state == _state)
             return;
         _state = state;
@@ -214,7 +214,7 @@ internal sealed class ClockWatch(
     {
         if (verdict.Agreed is not null)
             return verdict.Off.Count == 0 ? null : string.Join("; ", verdict.Off.Select(Describe));
-        if (verdict.Offsets.Count < 2)
+        if (verdict.LacksAnswers || verdict.Offsets.Count < 2)
             return null;
         var range = verdict.Offsets.Max(offset => offset.Ahead) - verdict.Offsets.Min(offset => offset.Ahead);
         return string.Create(

@@ -47,7 +47,19 @@ public sealed class ClockComparisonProperties
             Assert.Null(verdict.Agreed);
             Assert.Empty(verdict.Off);
             Assert.Equal(half * 2, verdict.Offsets.Count);
+            Assert.False(verdict.LacksAnswers);
         });
+
+    [Fact]
+    public void Two_right_clocks_do_not_differ_because_the_other_nodes_answer_too_slowly()
+    {
+        var comparison = new ClockComparison("0", MaxOffset);
+        comparison.Note("1", Truth + Now, Now, Now);
+        foreach (var slow in new[] { "2", "3" })
+            comparison.Note(slow, Truth + Now, Now - TimeSpan.FromSeconds(2), Now);
+        var verdict = comparison.Judge(Truth + Now, Now, Now, ["1", "2", "3"]);
+        Assert.Equal((null, true), (verdict.Agreed, verdict.LacksAnswers));
+    }
 
     [Fact]
     public void A_node_that_hears_nobody_any_more_has_no_majority()
