@@ -115,10 +115,12 @@ public sealed class CutRegionTests
         Assert.Contains(across, operation => operation.Answer == RegionRun.Unreachable);
         Assert.DoesNotContain(across, operation => operation is { IsWrite: true, Outcome: OperationOutcome.Applied } && operation.Invoked > cut.From + RegionRun.OneWay && operation.Returned < cut.To);
 
+        // No node can refuse before the cut, so the time of an earlier request counts from the cut.
+        TimeSpan WaitOf(Operation operation) => operation.Returned - (operation.Invoked > cut.From ? operation.Invoked : cut.From);
         var slowest = across.Where(operation => !IsInUs(operation) || operation.Returned < restart.From || operation.Invoked > restart.To).Where(operation => operation.Returned < cut.To)
-            .MaxBy(operation => operation.Returned - operation.Invoked)!;
+            .MaxBy(WaitOf)!;
         Report.Say($"{operations.Count(operation => operation.Client >= FirstClientAtHome)} requests at home, none failed; "
             + $"{across.Count} across the cut at {cut.From.TotalSeconds:0.000}, the slowest: {slowest}");
-        Promised.Within(AnsweredWithin + regions.Run.StalledBetween(slowest.Invoked, slowest.Returned), slowest.Returned - slowest.Invoked, "a refusal");
+        Promised.Within(AnsweredWithin + regions.Run.StalledBetween(slowest.Invoked, slowest.Returned), WaitOf(slowest), "a refusal");
     }
 }
