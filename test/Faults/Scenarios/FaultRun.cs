@@ -154,6 +154,7 @@ internal sealed class FaultRun : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await using var cluster = Cluster; // its processes end also if the logs cannot be written
         await Workload.DisposeAsync();
         await _stalls.DisposeAsync();
         if (!_isFinished)
@@ -165,8 +166,6 @@ internal sealed class FaultRun : IAsyncDisposable
         {
             KeepLogs(Cluster);
         }
-
-        await Cluster.DisposeAsync();
     }
 
     /// <summary>
@@ -189,6 +188,7 @@ internal sealed class FaultRun : IAsyncDisposable
     {
         if (Environment.GetEnvironmentVariable("GRAINDB_FAULTS_LOGS") is not { Length: > 0 } directory)
             return;
+        Directory.CreateDirectory(directory);
         foreach (var node in cluster.Nodes)
             File.WriteAllText(Path.Combine(directory, $"{TestContext.Current.TestMethod?.MethodName}.{node.Name}.log"), node.Log);
     }
