@@ -18,14 +18,18 @@ public sealed class KilledRegionsTests
     private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(FaultRun.Duration is null ? 0 : 30);
     private static readonly TimeSpan WritesAgainWithin = TimeSpan.FromSeconds(5);
 
+    /// <summary>Of a client between two requests. Three starting nodes need most of two cores.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
     [LongFact]
     public async Task No_money_is_made_and_no_anomaly_is_seen()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var keys = new WorkloadOptions { Clients = 3, Prefixes = [RegionRun.InEu, RegionRun.InUs, RegionRun.Everywhere] };
+        var keys = new WorkloadOptions { Clients = 3, Prefixes = [RegionRun.InEu, RegionRun.InUs, RegionRun.Everywhere], LongestPause = LongestPause };
         await using var regions = await RegionRun.StartAsync(RegionRun.NewNetwork(), keys);
         var run = regions.Run;
         await using var transactions = await TransactionRun.StartAsync(run, Clients, new ClientPatience(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(10)), Homes, cancellationToken);
+        transactions.PauseUpTo(LongestPause);
 
         foreach (var round in run.Rounds(1))
         {

@@ -32,6 +32,9 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
         return new TransactionRun(run, load, feed);
     }
 
+    /// <summary>Slows the clients down, to leave processor time to the nodes.</summary>
+    public void PauseUpTo(TimeSpan longest) => load.LongestPause = longest;
+
     /// <summary>Waits until the money was counted once more, which needs every range.</summary>
     public Task GoesOnAsync()
     {

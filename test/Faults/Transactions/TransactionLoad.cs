@@ -81,6 +81,9 @@ internal sealed class TransactionLoad : IAsyncDisposable
         Require(await SendAsync(HttpMethod.Post, 0, "transact", $$"""{"writes":[{{string.Join(',', puts)}}]}"""));
     }
 
+    /// <summary>Of a client between two transactions.</summary>
+    public TimeSpan LongestPause { get; set; } = TimeSpan.FromMilliseconds(20);
+
     /// <summary>Starts the clients: of 16 seven each transfer and append, and two count.</summary>
     public void Start(int clients)
     {
@@ -157,14 +160,13 @@ internal sealed class TransactionLoad : IAsyncDisposable
         var node = client;
         while (!IsStopping)
         {
-            if (await operate(node, random))
+            if (!await operate(node, random))
             {
-                await PauseAsync(TimeSpan.FromMilliseconds(random.Next(20)));
-                continue;
+                node++;
+                await PauseAsync(PauseAfterFailure);
             }
 
-            node++;
-            await PauseAsync(PauseAfterFailure);
+            await PauseAsync(LongestPause * random.NextDouble());
         }
     }
 
