@@ -9,13 +9,17 @@ namespace GrainDb.Support;
 /// <summary>The real binary in a process of its own. Killed at the end of the test if it still runs.</summary>
 public sealed partial class GrainDbProcess : IAsyncDisposable
 {
+    private static readonly string Binary = Environment.GetEnvironmentVariable("GRAINDB_PROGRAM") is { Length: > 0 } chosen
+        ? chosen
+        : Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb");
+
     private readonly Process _process;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
 
     private GrainDbProcess(string workingDirectory, IReadOnlyDictionary<string, string>? environment, IEnumerable<string> arguments, params IReadOnlyList<string> launcher)
     {
-        string[] command = [.. launcher, Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb"), .. arguments];
+        string[] command = [.. launcher, Binary, .. arguments];
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
             UseShellExecute = false,
