@@ -13,6 +13,7 @@ export function sagaCases() {
             await tab.tabTo(target);
             await keyboard.press('Enter');
         }
+        await tab.sees('undoing a step keeps failing');
         await keyboard.press('Enter'); // without a reason nothing is sent
         await keyboard.type(because.Reason);
         await keyboard.press('Enter');

@@ -59,7 +59,7 @@ const locateCard = (keyspace, key, place) => card('Which node has a key?',
         field('Key', { name: 'key', value: key, required: true }),
         h('button', 'Locate'))),
     place && loaded(place, ({ token, range, ringNodes, replicas, leader }) => h('ol.steps',
-        h('li', to('keys', { keyspace, key }, text(key)), ' lies at ', h('code', token), `. From there the ring leads to ${ringNodes.join(' → ')}.`),
-        h('li', 'It belongs to ', to('ranges', { id: range }, `range ${range}`), `, with replicas on ${listed(replicas)}.`,
-            replicas[0] !== ringNodes[0] && note('Ranges are placed whole and by quota, so they can differ from the walk.')),
-        h('li', h('strong', leader ? `${leader} leads it.` : 'No node leads it now.'), !leader && note('Idle ranges and eventual keyspaces have no leader.')))));
+        h('li', h('strong', leader ? `${leader} leads it.` : 'No node leads it now.'), !leader && note('Idle ranges and eventual keyspaces have no leader.')),
+        h('li', 'It belongs to ', to('ranges', { id: range }, `range ${range}`), `, with replicas on ${listed(replicas)}.`),
+        h('li', to('keys', { keyspace, key }, text(key)), ' lies at ', h('code', token), ` on the ring, before ${ringNodes.join(' → ')}.`,
+            replicas[0] !== ringNodes[0] && note('Ranges are placed whole and by quota, so their nodes can differ from these.')))));

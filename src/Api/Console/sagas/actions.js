@@ -18,7 +18,7 @@ const ACTIONS = {
     'mark-undone': ['Mark undone', 'The step counts as undone. Undo its effect by hand first.'],
 };
 
-const isBackward = saga => saga.status === 'compensating' || saga.status === 'stuckBackward';
+export const isBackward = saga => saga.status === 'compensating' || saga.status === 'stuckBackward';
 
 export function sagaButtons(saga) {
     if (saga.endedAt) return null;

@@ -6,9 +6,14 @@ import { indent } from '../base/json.js';
 import { watch } from '../base/live.js';
 import { may } from '../base/session.js';
 import { badge, card, code, facts, fullText, loaded, note, table, text } from '../base/widgets.js';
-import { sagaButtons, stepButtons } from './actions.js';
+import { isBackward, sagaButtons, stepButtons } from './actions.js';
 import { isStuck, ORDER_DEFINITION, statusOf, toneOf } from './list.js';
 import { timelineCard } from './timeline.js';
+
+const ADVICE = {
+    stuckForward: 'A step keeps failing. Mend the cause and retry the step, or do its work by hand and skip it.',
+    stuckBackward: 'The saga is turning back, and undoing a step keeps failing. Mend the cause and retry the step, or undo it by hand and mark it undone.',
+};
 
 export function sagaPage(id, from) {
     const url = path`/v1/sagas/${id}`;
@@ -16,7 +21,8 @@ export function sagaPage(id, from) {
         const isOrder = saga.definition === ORDER_DEFINITION;
         return [
             h(`div.verdict.${toneOf(saga)}`,
-                h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`), saga.reason && h('p', fullText(saga.reason)), h('div.row', sagaButtons(saga))),
+                h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`), saga.reason && h('p', fullText(saga.reason)),
+                !saga.paused && ADVICE[saga.status] && h('p', ADVICE[saga.status]), h('div.row', sagaButtons(saga))),
             card('Steps', stepTable(saga)),
             h('div.halves', timelineCard(saga, from), h('div.stack', isOrder && orderCard(saga), detailsCard(saga))),
         ];
@@ -36,7 +42,8 @@ const stepTable = saga => table(saga.steps, [
     {
         title: 'Reason',
         kind: 'wide',
-        cell: step => [step.waitsFor ? ['needs the signal ', text(step.waitsFor)] : text(step.reason ?? UNKNOWN), step.retryAt && note(`next attempt ${time(step.retryAt)}`)],
+        cell: step => [step.waitsFor && !isBackward(saga) ? ['needs the signal ', text(step.waitsFor)] : text(step.reason ?? UNKNOWN),
+            step.retryAt && note(`tries again by itself at ${time(step.retryAt)}`)],
     },
     may('writer') && !saga.endedAt && { title: 'Action', kind: 'buttons', cell: step => h('span.row', stepButtons(saga, step)) },
 ], 'No steps.');
