@@ -124,7 +124,7 @@ internal sealed class ReplicaCare(
     {
         if ((splits.FindWork(leader) ?? voters.FindWork(leader)) is { } work)
             Repair(leader, () => work(stopping));
-        else if (FindPreferredLeader(leader) is { } heir && !failedHeirs.MustWait(range, heir) && MayTry(range))
+        else if (FindPreferredLeader(leader) is not null && MayTry(range))
             _ = HandOverAsync(leader, stopping);
         else if (readers.FindWork(leader) is { } change)
             Repair(leader, () => change(stopping));
@@ -185,7 +185,7 @@ internal sealed class ReplicaCare(
 
     /// <summary>
     /// The node that should lead the range instead of this one; null if there is none. It is the first live node in the range's order whose clock is right, if
-    /// its replica is up to date. If this node's disk is full, it is any live node with an up-to-date replica and free space.
+    /// its replica is up to date and it has not just lost such an election. If this node's disk is full, it is any live node with an up-to-date replica and free space.
     /// </summary>
     private string? FindPreferredLeader(RangeLeader leader)
     {
@@ -195,12 +195,13 @@ internal sealed class ReplicaCare(
             return FindNextLeader(leader, move);
         var replicas = meta.Find(leader.Range)?.Replicas ?? [];
         var first = live.FirstToLead(replicas.Select(replica => replica.Node));
-        return first is null || first == node.Name || !leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? null : first;
+        return first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || !leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? null : first;
     }
 
     /// <summary>While a range moves, a leader that should leave hands it to any voter that stays; one that stays keeps it.</summary>
     private string? FindNextLeader(RangeLeader leader, MoveRow move) => move.Target.Contains(node.Name, StringComparer.Ordinal) ? null
-        : Array.Find(move.Target, name => live.CanLead(name) && Array.Find(leader.Configuration.Voters, voter => voter.Node == name) is { } voter && leader.IsCaughtUp(voter.Id));
+        : Array.Find(move.Target, name => live.CanLead(name) && !failedHeirs.MustWait(leader.Range, name)
+            && Array.Find(leader.Configuration.Voters, voter => voter.Node == name) is { } voter && leader.IsCaughtUp(voter.Id));
 
     /// <summary>Refreshes the view first. If the order has just changed, an old view would send the leadership back.</summary>
     private async Task HandOverAsync(RangeLeader leader, CancellationToken stopping)

@@ -14,7 +14,7 @@ internal sealed class FailedHeirs(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<(RangeId Range, string Heir), (int Count, long At)> _failed = [];
 
-    /// <summary>Notes how a handover ended.</summary>
+    /// <summary>Notes that an heir has won its election, or has not won it yet.</summary>
     public void Note(RangeId range, string heir, bool isElected)
     {
         lock (_gate)

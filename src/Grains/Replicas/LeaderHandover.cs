@@ -62,9 +62,10 @@ internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrai
 
     private async Task AskOrWakeAsync(RangeId range, string heir)
     {
-        var isElected = await AskAsync(range, heir, CancellationToken.None);
-        failed.Note(range, heir, isElected);
-        if (!isElected)
+        failed.Note(range, heir, isElected: false); // this node may lead again before the answer comes
+        if (await AskAsync(range, heir, CancellationToken.None))
+            failed.Note(range, heir, isElected: true);
+        else
             await grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync();
     }
 

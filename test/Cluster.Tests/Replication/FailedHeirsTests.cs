@@ -1,5 +1,11 @@
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Replication;
@@ -32,6 +38,35 @@ public sealed class FailedHeirsTests
         Assert.Equal(5, SecondsAfterLosing(heirs));
     }
 
+    /// <summary>The pauses never end here, because their clock stands still.</summary>
+    [LongFact]
+    public async Task A_leader_keeps_its_range_after_a_better_node_has_lost_the_election()
+    {
+        var votes = new LostVotes();
+        using var directory = new TestDirectory();
+        await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
+            services.AddSingleton<IIncomingGrainCallFilter>(votes).AddSingleton(new FailedHeirs(_time)));
+        var range = await WatchedRange.CreateAsync(cluster, "kept");
+        var (best, others) = (range.Order[0], range.Order[1..]);
+        int Handovers(int node) => cluster.Nodes[node].Events.Events.Count(logged => logged.Message == $"range {range.Id}: handing leadership to node Silo_{best}");
+        bool Keeps(int node) => range.Leads(node) && cluster.Service<FailedHeirs>(node).MustWait(range.Id, $"Silo_{best}");
+
+        votes.Loser = ($"Silo_{best}", range.Id);
+        await range.ReleaseAsync(best);
+        await cluster.UntilAsync(async () => await cluster.Service<LeaderHandover>(others[0]).AskAsync(range.Id, $"Silo_{others[0]}", CancellationToken.None) && Keeps(others[0]));
+        var (handovers, comparisons) = (Handovers(others[0]), votes.ClockComparisons);
+        await range.UntilWrittenAsync(others[1], "meanwhile", "value");
+        await cluster.UntilAsync(() => Task.FromResult(votes.ClockComparisons > comparisons + 18)); // six a second, and a leader may try once a second
+        Assert.Equal(handovers, Handovers(others[0]));
+
+        votes.Loser = null;
+        await cluster.UntilAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromMinutes(2));
+            return Task.FromResult(range.Leads(best));
+        });
+    }
+
     private int SecondsAfterLosing(FailedHeirs heirs)
     {
         heirs.Note(Range, "us1", isElected: false);
@@ -39,5 +74,24 @@ public sealed class FailedHeirsTests
         for (; heirs.MustWait(Range, "us1"); seconds++)
             _time.Advance(TimeSpan.FromSeconds(1));
         return seconds;
+    }
+
+    /// <summary>Loses the requests for promises of one candidate.</summary>
+    private sealed class LostVotes : IIncomingGrainCallFilter
+    {
+        private int _clockComparisons;
+
+        public (string Node, RangeId Range)? Loser { get; set; }
+
+        public int ClockComparisons => Volatile.Read(ref _clockComparisons);
+
+        public Task Invoke(IIncomingGrainCallContext context)
+        {
+            if (context.MethodName == nameof(INodeGrain.GetMetaKnowledgeAsync))
+                Interlocked.Increment(ref _clockComparisons);
+            var isLost = context.MethodName == nameof(IReplicaGrain.PromiseAsync)
+                && Loser == (((PromiseRequest)context.Request.GetArgument(0)!).Candidate.Node, ReplicaKey.Parse(context.TargetId.Key.ToString()).Range);
+            return isLost ? throw new TimeoutException() : context.Invoke();
+        }
     }
 }
