@@ -196,8 +196,10 @@ internal sealed class ClockWatch(
 
     private void Report()
     {
+        if (_verdict.LacksAnswers)
+            return; // neither an alarm nor its end
         var lead = time.Lead > HybridLogicalClock.DefaultMaxOffset;
-        var state = $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null && !_verdict.LacksAnswers}/{lead}/{_verdict.Offsets.Count > 1}";
+        var state = $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null}/{lead}/{_verdict.Offsets.Count > 1}";
         if (state == _state)
             return;
         _state = state;
