@@ -15,6 +15,9 @@ const ADVICE = {
     stuckBackward: 'The saga is turning back, and undoing a step keeps failing. Mend the cause and retry the step, or undo it by hand and mark it undone.',
 };
 
+// For other causes, such as a full log or a missing compensation, the saga's reason says what holds.
+const keepsFailing = saga => !saga.paused && saga.steps.some(step => step.name === saga.step && step.retryAt);
+
 export function sagaPage(id, from) {
     const url = path`/v1/sagas/${id}`;
     return loaded(watch(url, () => get(url, ['input'])), saga => {
@@ -22,7 +25,7 @@ export function sagaPage(id, from) {
         return [
             h(`div.verdict.${toneOf(saga)}`,
                 h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`), saga.reason && h('p', fullText(saga.reason)),
-                !saga.paused && ADVICE[saga.status] && h('p', ADVICE[saga.status]), h('div.row', sagaButtons(saga))),
+                keepsFailing(saga) && ADVICE[saga.status] && h('p', ADVICE[saga.status]), h('div.row', sagaButtons(saga))),
             card('Steps', stepTable(saga)),
             h('div.halves', timelineCard(saga, from), h('div.stack', isOrder && orderCard(saga), detailsCard(saga))),
         ];
@@ -43,7 +46,7 @@ const stepTable = saga => table(saga.steps, [
         title: 'Reason',
         kind: 'wide',
         cell: step => [step.waitsFor && !isBackward(saga) ? ['needs the signal ', text(step.waitsFor)] : text(step.reason ?? UNKNOWN),
-            step.retryAt && note(`tries again by itself at ${time(step.retryAt)}`)],
+            step.retryAt && !saga.paused && note(`tries again by itself at ${time(step.retryAt)}`)],
     },
     may('writer') && !saga.endedAt && { title: 'Action', kind: 'buttons', cell: step => h('span.row', stepButtons(saga, step)) },
 ], 'No steps.');
