@@ -29,7 +29,6 @@ public sealed class KilledRegionsTests
         await using var regions = await RegionRun.StartAsync(RegionRun.NewNetwork(), keys);
         var run = regions.Run;
         await using var transactions = await TransactionRun.StartAsync(run, Clients, new ClientPatience(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(10)), Homes, cancellationToken);
-        transactions.PauseUpTo(LongestPause);
 
         foreach (var round in run.Rounds(1))
         {
@@ -37,12 +36,14 @@ public sealed class KilledRegionsTests
             await transactions.GoesOnAsync();
             var fault = run.History.Now;
             await Task.WhenAll(regions.In(region).Select(node => node.KillAsync(cancellationToken)));
+            var usual = transactions.PauseUpTo(LongestPause);
             await run.WritesAgainAsync($"{region} is killed, survive: region", fault, regions.Outside(region), WritesAgainWithin, [RegionRun.Everywhere]);
 
             foreach (var node in regions.In(region))
                 node.Start();
             await run.Cluster.ReadyAsync(cancellationToken);
             await run.WritesAgainAsync($"{region} is killed and started", fault, regions.In(region), Hanging.Limit, keys.Prefixes);
+            transactions.PauseUpTo(usual);
             if (began + BetweenKills - run.History.Now is { Ticks: > 0 } rest)
                 await run.LoadAsync(rest);
         }

@@ -32,8 +32,12 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
         return new TransactionRun(run, load, feed);
     }
 
-    /// <summary>Slows the clients down, to leave processor time to the nodes.</summary>
-    public void PauseUpTo(TimeSpan longest) => load.LongestPause = longest;
+    /// <summary>Sets the longest pause of a client between two transactions, and returns the one before.</summary>
+    public TimeSpan PauseUpTo(TimeSpan longest)
+    {
+        (var before, load.LongestPause) = (load.LongestPause, longest);
+        return before;
+    }
 
     /// <summary>Waits until the money was counted once more, which needs every range.</summary>
     public Task GoesOnAsync()
