@@ -17,6 +17,7 @@ public sealed class WriterTests(ClosedServer server)
         await WriteAsync("POST /v1/batch", $"{{'ops':[{{'put':{{{Here},'value':'2'}}}}]}}");
         await WriteAsync("POST /v1/transact", $"{{'writes':[{{'increment':{{{Here}}}}}]}}");
         await WriteAsync("POST /v1/transact", $"{{'writes':[{{'increment':{{{Here}}}}},{{'increment':{{{OtherRange}}}}}]}}");
+        await WriteAsync("GET /v1/kv/sorted/c/signed"); // waits for the decision; until then the next commit would conflict
         var transaction = (string)(await WriteAsync("POST /v1/txn", "{}")).Json["id"]!;
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/a/signed");
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/c/signed");
