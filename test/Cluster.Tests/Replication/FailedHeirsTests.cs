@@ -38,11 +38,12 @@ public sealed class FailedHeirsTests
         Assert.Equal(5, SecondsAfterLosing(heirs));
     }
 
-    /// <summary>The pauses never end here, because their clock stands still.</summary>
+    /// <summary>The clock of the pauses stands still while the better node loses. Before and after, every pause is over at once.</summary>
     [LongFact]
     public async Task A_leader_keeps_its_range_after_a_better_node_has_lost_the_election()
     {
         var votes = new LostVotes();
+        _time.AutoAdvanceAmount = TimeSpan.FromMinutes(2);
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
             services.AddSingleton<IIncomingGrainCallFilter>(votes).AddSingleton(new FailedHeirs(_time)));
@@ -51,7 +52,7 @@ public sealed class FailedHeirsTests
         int Handovers(int node) => cluster.Nodes[node].Events.Events.Count(logged => logged.Message == $"range {range.Id}: handing leadership to node Silo_{best}");
         bool Keeps(int node) => range.Leads(node) && cluster.Service<FailedHeirs>(node).MustWait(range.Id, $"Silo_{best}");
 
-        votes.Loser = ($"Silo_{best}", range.Id);
+        (votes.Loser, _time.AutoAdvanceAmount) = (($"Silo_{best}", range.Id), TimeSpan.Zero);
         await range.ReleaseAsync(best);
         await cluster.UntilAsync(async () => await cluster.Service<LeaderHandover>(others[0]).AskAsync(range.Id, $"Silo_{others[0]}", CancellationToken.None) && Keeps(others[0]));
         var (handovers, comparisons) = (Handovers(others[0]), votes.ClockComparisons);
@@ -59,12 +60,8 @@ public sealed class FailedHeirsTests
         await cluster.UntilAsync(() => Task.FromResult(votes.ClockComparisons > comparisons + 18)); // six a second, and a leader may try once a second
         Assert.Equal(handovers, Handovers(others[0]));
 
-        votes.Loser = null;
-        await cluster.UntilAsync(() =>
-        {
-            _time.Advance(TimeSpan.FromMinutes(2));
-            return Task.FromResult(range.Leads(best));
-        });
+        (votes.Loser, _time.AutoAdvanceAmount) = (null, TimeSpan.FromMinutes(2));
+        await cluster.UntilAsync(() => Task.FromResult(range.Leads(best)));
     }
 
     private int SecondsAfterLosing(FailedHeirs heirs)
