@@ -1,5 +1,8 @@
+using GrainDb.Api.Errors;
+using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
+using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -10,7 +13,11 @@ namespace GrainDb.Silo.Hosting;
 /// <param name="stop">Stops the process's server.</param>
 internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<CancellationToken, Task> stop) : IServer
 {
+    /// <summary>How long requests may go on at a host that was given up. Those that know their outcome end at once; the others would try until their time is up.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
+
     private readonly RunningCalls _requests = new();
+    private readonly CancellationTokenSource _abandoned = new();
     private volatile Target? _target;
 
     /// <summary>Not the same as having no target: a host that is given up during its start may still build its routes.</summary>
@@ -40,6 +47,7 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     public Task CloseAsync()
     {
         (_isClosed, _target) = (true, null);
+        _abandoned.CancelAfter(Grace);
         return _requests.CloseAsync();
     }
 
@@ -48,21 +56,34 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
 
     public Task StopAsync(CancellationToken cancellationToken) => _isClosed || _target is null ? Task.CompletedTask : stop(cancellationToken);
 
-    public void Dispose()
-    {
-        // The server belongs to the process.
-    }
+    /// <summary>The server belongs to the process, and stays.</summary>
+    public void Dispose() => _abandoned.Dispose();
 
     private async Task HandleAsync(RequestDelegate pipeline, HttpContext context)
     {
+        var disconnected = context.RequestAborted;
         try
         {
+            using var ending = CancellationTokenSource.CreateLinkedTokenSource(disconnected, _abandoned.Token);
+            context.RequestAborted = ending.Token;
             await pipeline(context);
         }
         finally
         {
+            context.RequestAborted = disconnected;
             _requests.Leave();
         }
+
+        if (context.Response is { StatusCode: StatusCodes.Status499ClientClosedRequest, HasStarted: false } && !disconnected.IsCancellationRequested)
+            await AnswerAbandonedAsync(context);
+    }
+
+    private static Task AnswerAbandonedAsync(HttpContext context)
+    {
+        context.Response.Clear();
+        return ProblemMapper.WriteAsync(context, HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)
+            ? Failure.NotApplied(ErrorCode.Unavailable, "This node left its cluster during the request. Try again or use another node.")
+            : Failure.Unknown(ErrorCode.OutcomeUnknown, "This node left its cluster during the request, which may have taken effect."));
     }
 
     private sealed record Target(RequestDelegate Pipeline, IServiceScopeFactory Scopes);

@@ -1,6 +1,9 @@
+using System.Text.Json;
+using GrainDb.Api.Errors;
 using GrainDb.Silo.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -32,5 +35,27 @@ public sealed class HostRoutesTests
             calls.Add(call);
             return Task.CompletedTask;
         }
+    }
+
+    [Theory]
+    [InlineData("GET", 503, "notApplied")]
+    [InlineData("PUT", 504, "unknown")]
+    public async Task A_request_that_still_runs_at_a_host_that_is_given_up_is_answered(string method, int status, string outcome)
+    {
+        using var routes = new HostRoutes(_ => Task.CompletedTask, _ => Task.CompletedTask);
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddSingleton<IServer>(routes);
+        await using var application = builder.Build();
+        routes.Enter(application);
+        application.UseMiddleware<ProblemMiddleware>();
+        application.Run(context => Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted));
+        await application.StartAsync(TestContext.Current.CancellationToken);
+        using var body = new MemoryStream();
+        Assert.True(routes.TryHandle(new DefaultHttpContext { Request = { Method = method }, Response = { Body = body } }, out var handled));
+
+        await Task.WhenAll(routes.CloseAsync(), handled).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+
+        var problem = JsonSerializer.Deserialize<JsonElement>(body.ToArray());
+        Assert.Equal((status, outcome), (problem.GetProperty("status").GetInt32(), problem.GetProperty("outcome").GetString()));
     }
 }
