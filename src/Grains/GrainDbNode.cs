@@ -65,6 +65,8 @@ public static class GrainDbNode
         services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<DatabaseTime>(), HybridLogicalClock.DefaultMaxOffset));
         services.AddSingleton<FarNodes>();
         services.AddSingleton<LiveNodes>();
+        services.AddPart<SilentNodes>();
+        GrainSearch.AddTo(services);
         services.AddSingleton<LocalRanges>();
         services.AddSingleton<CatalogFile>();
         services.AddSingleton<MetaCache>();

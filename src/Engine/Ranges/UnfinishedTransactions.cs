@@ -24,6 +24,12 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// </summary>
     private static readonly TimeSpan WaitBeforeRecovery = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>
+    /// From this age on a transaction is passed to recovery although nobody waits for it. A lost coordinator leaves many, and a scan would else wait for one
+    /// after the other.
+    /// </summary>
+    private static readonly TimeSpan AgeOfRecovery = TimeSpan.FromSeconds(1);
+
     /// <summary>How often prepared transactions are checked.</summary>
     private static readonly TimeSpan RecoveryInterval = TimeSpan.FromMilliseconds(500);
 
@@ -167,7 +173,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
             if (_time.GetElapsedTime(_lookedAtPrepared, now) >= RecoveryInterval)
             {
                 _lookedAtPrepared = now;
-                var old = _replica.Clock.Now().Add(-TransactionLimits.PrepareTimeout);
+                var old = _replica.Clock.Now().Add(-AgeOfRecovery);
                 var waitedSince = now - (long)(WaitBeforeRecovery.TotalSeconds * _time.TimestampFrequency);
                 overdue.AddRange(State.Prepared.ByAge.Where(prepared => prepared.Prepared <= old || _waiters.IsWaitedForSince(prepared.Id, waitedSince)));
             }

@@ -28,6 +28,7 @@ public sealed class SagaDriver
     private bool _isLoaded;
     private bool _mayAppendUnread = true;
     private bool _isReading;
+    private bool _rereads;
     private Batch? _batch;
     private int _failures;
     private DateTimeOffset _notBefore;
@@ -62,7 +63,8 @@ public sealed class SagaDriver
         if (now < _notBefore)
             return [new SagaEffect.Wait(_notBefore)];
         var appendsUnread = !_isLoaded && _mayAppendUnread && _proposals.Exists(proposal => proposal.Starts is not null);
-        _mayAppendUnread = false;
+        _isLoaded &= !_rereads;
+        (_mayAppendUnread, _rereads) = (false, false);
         if (!_isLoaded && !appendsUnread)
         {
             _isReading = true;
@@ -144,6 +146,12 @@ public sealed class SagaDriver
     /// last row is older gets a row that holds it.
     /// </summary>
     public void FailedOver(DateTimeOffset at) => (_failedOverAt, _isLoaded) = (at, false);
+
+    /// <summary>
+    /// Reports that another activation may have appended. The driver reads the log before it decides anything else, even if a read or an append is under way: that
+    /// may have been answered before.
+    /// </summary>
+    public void Reread() => _rereads = true;
 
     /// <summary>Reports that the log could not be read.</summary>
     public void LoadFailed(DateTimeOffset now)

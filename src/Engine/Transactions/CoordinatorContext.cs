@@ -15,6 +15,9 @@ public sealed record CoordinatorContext
     /// <summary>Sends decisions to the participants.</summary>
     public required IResolutions Resolutions { get; init; }
 
+    /// <summary>The commits that the node's coordinators have under way.</summary>
+    public RunningCommits Commits { get; init; } = new();
+
     /// <summary>The node's clock.</summary>
     public required HybridLogicalClock Clock { get; init; }
 

@@ -68,17 +68,15 @@ internal sealed class DistributedCommit
             return await CommitAsync(Timestamp.Zero, budget);
         if ((WhyCutOff(_anchor.Range) ?? _otherRanges.Select(WhyCutOff).FirstOrDefault(failure => failure is not null)) is { } cutOff)
             return CommitOutcome.Aborted(cutOff); // before any range locks a key
-        var prepared = await PrepareAllAsync(budget);
-        if (prepared.Refused is { } refused)
+        _context.Commits.Add(_transaction);
+        try
         {
-            await AbandonAsync(prepared.MayHoldIntents);
-            return refused;
+            return await PrepareAndDecideAsync(budget);
         }
-
-        if (CoordinatorFaults.ResolveBeforeDecision)
-            _ = _context.Resolutions.ResolveAsync(new Resolution(_transaction, prepared.Timestamp), _otherRanges);
-        var deciding = DecideAsync(prepared.Timestamp, budget);
-        return CoordinatorFaults.AckBeforeDecision ? Committed(prepared.Timestamp) : await deciding;
+        finally
+        {
+            _context.Commits.Remove(_transaction);
+        }
     }
 
     /// <summary>Aborts the transaction unless it has committed, because the client no longer waits for it.</summary>
@@ -92,6 +90,21 @@ internal sealed class DistributedCommit
                 Conflict = ConflictReason.Aborted,
             }))
             : CommitOutcome.Unknown(_transaction);
+    }
+
+    private async Task<CommitOutcome> PrepareAndDecideAsync(TimeBudget budget)
+    {
+        var prepared = await PrepareAllAsync(budget);
+        if (prepared.Refused is { } refused)
+        {
+            await AbandonAsync(prepared.MayHoldIntents);
+            return refused;
+        }
+
+        if (CoordinatorFaults.ResolveBeforeDecision)
+            _ = _context.Resolutions.ResolveAsync(new Resolution(_transaction, prepared.Timestamp), _otherRanges);
+        var deciding = DecideAsync(prepared.Timestamp, budget);
+        return CoordinatorFaults.AckBeforeDecision ? Committed(prepared.Timestamp) : await deciding;
     }
 
     private Failure? WhyCutOff(RangeId range) => _context.UnreachableRegionOf(range) is { } region

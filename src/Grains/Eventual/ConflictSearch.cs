@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Eventual;
 /// </summary>
 internal sealed class ConflictSearch(
     NodeOptions node, EventualPartitions partitions, EventualHost host, EventualAnswers answers, EventualTransport transport, IGrainFactory grains,
-    LiveNodes live, TimeProvider time)
+    LiveNodes live, SilentNodes silent, TimeProvider time)
 {
     /// <summary>Bytes of one node's answer.</summary>
     private const int MaxAnswerBytes = 4 << 20;
@@ -91,7 +91,7 @@ internal sealed class ConflictSearch(
         try
         {
             var running = name == node.Name ? answers.DismissAsync(partition, key, winner) : transport.On(partition, name).DismissAsync(key, winner);
-            return await running.WaitAsync(timeout, time, cancellationToken);
+            return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
@@ -106,7 +106,7 @@ internal sealed class ConflictSearch(
         try
         {
             var running = name == node.Name ? FindHereAsync(query) : grains.GetGrain<INodeGrain>(name).GetConflictsAsync(query);
-            return await running.WaitAsync(timeout, time, cancellationToken);
+            return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

@@ -21,8 +21,8 @@ namespace GrainDb.Grains.Keyspaces;
 /// and the nodes then remove replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on. The stamp of
 /// a request that may be repeated is stored with the first write.
 /// </summary>
-internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, RangeCalls calls, HybridLogicalClock clock, TimeProvider time)
-    : IKeyspaceCatalog
+internal sealed class KeyspaceCatalog(
+    NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, SilentNodes silent, RangeCalls calls, HybridLogicalClock clock, TimeProvider time) : IKeyspaceCatalog
 {
     /// <summary>
     /// How long a change that may have begun is carried on through failures, such as of a node that died and is not declared dead yet. After that its caller is told that it is not finished.
@@ -202,8 +202,8 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 deleted = existing;
                 if (existing.State == KeyspaceState.Deleting)
                 {
-                    await CloseRangesAsync(existing, cancellationToken);
-                    await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Closed)], cancellationToken);
+                    if (await TryCloseAsync(existing, cancellationToken))
+                        await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Closed)], cancellationToken);
                     continue;
                 }
 
@@ -324,6 +324,22 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             .Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range))
             .Prepend(MetaChange.Put(keyspace, KeyspaceState.Creating));
         return (snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length }, rows);
+    }
+
+    /// <summary>Returns false if another node has closed the ranges meanwhile. They then get no leader, so a call that went to a silent node finds no successor.</summary>
+    private async Task<bool> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
+    {
+        var closing = CloseRangesAsync(map, cancellationToken);
+        closing.Ignore();
+        while (await silent.MayHoldUpAsync(closing))
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (!IsThere(snapshot, map) || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting)
+                return false;
+        }
+
+        await closing;
+        return true;
     }
 
     private async Task CloseRangesAsync(KeyspaceMap map, CancellationToken cancellationToken)

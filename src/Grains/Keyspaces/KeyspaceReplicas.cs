@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Keyspaces;
 
 /// <summary>What the nodes do when a keyspace comes and goes: they make its replicas, and end what leads them.</summary>
-internal sealed class KeyspaceReplicas(LiveNodes live, IGrainFactory grains, TimeProvider time)
+internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.</summary>
     private static readonly TimeSpan MakePatience = TimeSpan.FromSeconds(5);
@@ -54,8 +54,8 @@ internal sealed class KeyspaceReplicas(LiveNodes live, IGrainFactory grains, Tim
             return $"there is no node {name} any more";
         try
         {
-            return (await grains.GetGrain<INodeGrain>(name).CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt })
-                .WaitAsync(MakePatience, time, cancellationToken))?.Detail;
+            var making = grains.GetGrain<INodeGrain>(name).CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt });
+            return (await silent.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken))?.Detail;
         }
         catch (Exception exception) when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
@@ -63,11 +63,22 @@ internal sealed class KeyspaceReplicas(LiveNodes live, IGrainFactory grains, Tim
         }
     }
 
-    /// <summary>A node that is down leads nothing; when it comes back it learns from the meta range before it leads again.</summary>
-    public Task RetireAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken) =>
-        Task.WhenAll(ByNode(snapshot, map)
-            .Where(ranges => live.Find(ranges.Key) is not null)
-            .Select(ranges => grains.GetGrain<INodeGrain>(ranges.Key).RetireReplicasAsync([.. ranges]))).WaitAsync(cancellationToken);
+    /// <summary>
+    /// A node that is down leads nothing; when it comes back it learns from the meta range before it leads again. A silent one may lead on, so it is waited for,
+    /// unless the others can deny it every majority.
+    /// </summary>
+    public async Task RetireAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
+    {
+        var ranges = ByNode(snapshot, map);
+        var calls = ranges.Where(own => live.Find(own.Key) is not null).ToDictionary(own => own.Key, own => grains.GetGrain<INodeGrain>(own.Key).RetireReplicasAsync([.. own]));
+        await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value))).WaitAsync(cancellationToken);
+        var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
+        var areEnough = map.Ranges.All(range => snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length);
+        if (retired.Count == calls.Count || !areEnough || !snapshot.AllNodesKnow(NodeRow.AvoidsSilentNodes))
+            await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
+        else if (map.Keyspace.Family == KeyspaceFamily.Strong)
+            await Task.WhenAll(retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))).WaitAsync(cancellationToken);
+    }
 
     private static ILookup<string, RangeId> ByNode(MetaSnapshot snapshot, KeyspaceMap map) => map.Ranges
         .SelectMany(range => range.AllReplicas.Concat(snapshot.FindMove(range.Id)?.Incoming ?? []).Select(replica => replica.Node).Distinct(), (range, name) => (Node: name, range.Id))

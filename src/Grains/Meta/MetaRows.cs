@@ -84,8 +84,11 @@ internal sealed record NodeRow(string Name, Guid Incarnation, string Region, dou
     /// <summary>The <see cref="RecordFormat"/> from which on a node knows homes, readers and failovers: no keyspace gets regions before all nodes do.</summary>
     public const int KnowsRegions = 6;
 
+    /// <summary>The <see cref="RecordFormat"/> from which on a node helps others to do without a silent node: requests wait for that one until all nodes do.</summary>
+    public const int AvoidsSilentNodes = 7;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = KnowsRegions;
+    public const int CurrentRecordFormat = AvoidsSilentNodes;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all nodes do. Zero, as of nodes of earlier versions: none.

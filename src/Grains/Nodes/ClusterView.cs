@@ -22,6 +22,7 @@ internal sealed class ClusterView(
     NodeStorage storage,
     ClockWatch clocks,
     LiveNodes live,
+    SilentNodes silent,
     RangeSizes sizes,
     IGrainFactory grains,
     ILocalSiloDetails silo,
@@ -212,7 +213,7 @@ internal sealed class ClusterView(
             return null;
         try
         {
-            return await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportTimeout, time, cancellationToken);
+            return await silent.UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).ReportAsync()).WaitAsync(ReportTimeout, time, cancellationToken);
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Failover;
@@ -6,6 +7,8 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -30,12 +33,16 @@ internal sealed class NodeGrain(
     NodeOptions node,
     NodeStorage storage,
     NodeReplicas replicas,
+    ReplicaHost host,
     LocalRanges local,
     AcceptorCalls calls,
     NodeHints hints,
     ConflictSearch conflicts,
     FailoverSurveys surveys,
     ClockWatch clocks,
+    OpenTransactions transactions,
+    RunningCommits commits,
+    RunningSagas sagas,
     LiveNodes live,
     CatalogFile catalog,
     MetaCache meta) : Grain, INodeGrain
@@ -58,6 +65,13 @@ internal sealed class NodeGrain(
     public Task<MetaKnowledge> GetMetaKnowledgeAsync() => Task.FromResult(Knowledge(storage.MetaPlace));
 
     public Task RetireReplicasAsync(RangeId[] ranges) => Task.WhenAll(ranges.Select(range => replicas.HostOf(range).RetireAsync(range)));
+
+    public Task FreezeReplicasAsync(RangeId[] ranges)
+    {
+        foreach (var range in ranges)
+            host.Freeze(range, Timeout.InfiniteTimeSpan);
+        return Task.CompletedTask;
+    }
 
     public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction)
     {
@@ -85,6 +99,10 @@ internal sealed class NodeGrain(
             IsPrepared = asked.Exists(answer => answer.Result is null),
         };
     }
+
+    public Task<bool> CoordinatesAsync(TransactionId transaction) => Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
+
+    public Task<bool> RunsSagaAsync(string id) => Task.FromResult(sagas.Contains(id));
 
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) => Task.FromResult(calls.Heartbeat(heartbeats));
 

@@ -21,4 +21,7 @@ internal static class GrainTypes
 
     /// <summary>Keyed by the saga's id.</summary>
     public const string Saga = "graindb-saga";
+
+    /// <summary>Keyed <c>saga@node</c>, see <see cref="StandInKey"/>.</summary>
+    public const string SagaStandIn = "graindb-saga-stand-in";
 }

@@ -54,6 +54,9 @@ internal sealed class LeaderRoutes(
     /// <summary>The leader on a given node. It may not lead.</summary>
     public IRangeLeaderGrain On(RangeId range, string name) => (IRangeLeaderGrain)To(range, name).Grain;
 
+    /// <summary>Asks a node that answers to campaign, unless one leads or campaigns. The caller repeats this until the range is led.</summary>
+    public void WakeWithoutDirectory(RangeDescriptor range) => Search(range, ReportPatience);
+
     /// <summary>Drops the routes to ranges that are gone.</summary>
     public void ForgetAll(Func<RangeId, bool> isGone)
     {

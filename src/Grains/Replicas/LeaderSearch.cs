@@ -20,22 +20,11 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Report> _reports = new(StringComparer.Ordinal);
 
-    // The nodes whose report is awaited, and since when.
-    private readonly Dictionary<string, long> _asked = new(StringComparer.Ordinal);
-
-    // The nodes whose last report did not come.
-    private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
+    // The nodes whose report is awaited.
+    private readonly HashSet<string> _asked = new(StringComparer.Ordinal);
 
     /// <summary>Whether a node has answered a moment ago.</summary>
     public bool Answers(string node) => ReportOf(node) is not null;
-
-    /// <summary>Whether a live node has given no report lately, although it was asked. The first call only asks.</summary>
-    public bool IsAnySilent()
-    {
-        var unheard = live.Names().Where(node => !Answers(node)).ToList();
-        lock (_gate)
-            return unheard.Exists(node => _failed.Contains(node) || (_asked.TryGetValue(node, out var since) && time.GetElapsedTime(since) > Pause));
-    }
 
     /// <summary>Tells what the nodes of a range have reported a moment ago.</summary>
     /// <returns>The node that leads in the newest epoch. If none leads or campaigns: the first that could.</returns>
@@ -58,7 +47,7 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
         lock (_gate)
         {
             age = _reports.TryGetValue(node, out report) ? time.GetElapsedTime(report.Arrived) : TimeSpan.MaxValue;
-            asks = age >= Pause && _asked.TryAdd(node, time.GetTimestamp());
+            asks = age >= Pause && _asked.Add(node);
         }
 
         if (asks)
@@ -74,15 +63,11 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var replicas = (await grains.GetGrain<INodeGrain>(node).ReportAsync()).Replicas.ToDictionary(replica => replica.Range);
             lock (_gate)
-            {
                 _reports[node] = new(replicas, time.GetTimestamp());
-                _failed.Remove(node);
-            }
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            lock (_gate)
-                _failed.Add(node);
+            // its last report grows old
         }
         finally
         {

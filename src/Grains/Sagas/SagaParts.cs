@@ -18,6 +18,8 @@ internal static class SagaParts
         services.AddSingleton<SagaLog>();
         services.AddSingleton<SagaCalls>();
         services.AddSingleton<SagaList>();
+        services.AddSingleton<RunningSagas>();
+        services.AddSingleton<SagaRoutes>();
         services.AddSingleton<ISagaStore, SagaStore>();
         services.AddPart<SagaSupervisor>();
         services.AddPart<SagaSweep>();

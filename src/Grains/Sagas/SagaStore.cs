@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>The saga operations of this node. Reads use the saga's log, so they need no activation. Changes go through the saga's activation.</summary>
-internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaList list, SagaHomes homes, MetaCache meta, IGrainFactory grains, DatabaseTime time, ILogger<SagaStore> logger)
+internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaList list, SagaHomes homes, MetaCache meta, SagaRoutes routes, DatabaseTime time, ILogger<SagaStore> logger)
     : ISagaStore
 {
     /// <summary>Pause before another attempt after the saga's node was lost.</summary>
@@ -34,16 +34,7 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         if (!SagaDefinition.IsReachable(start.Id) && (await ReadAsync(start.Id, timeout, cancellationToken)).Failure is { } absent)
             return SagaAnswer.Failed(absent.Code == ErrorCode.SagaNotFound ? Invalid($"a saga cannot have the id '{start.Id}', because no URL path can contain it") : absent);
         start = start with { TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null };
-        for (var isFirst = true; ; isFirst = false)
-        {
-            var answer = await CallAsync(start.Id, (grain, left) => grain.StartAsync(start, left), budget.Left, cancellationToken);
-            if (!isFirst && answer.Failure is { Code: ErrorCode.RegionUnreachable } cutOff)
-                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {start.Id} may have started; {cutOff.Detail}"));
-
-            // A lost node may or may not have started the saga. Starting it again is safe.
-            if (answer.Failure is not { Code: ErrorCode.OutcomeUnknown } || !await budget.TryPauseAsync(LostNodePause, cancellationToken))
-                return answer;
-        }
+        return await RepeatAsync(start.Id, (grain, left) => grain.StartAsync(start, left), "may have started", budget, cancellationToken);
     }
 
     public async Task<SagaAnswer> FindAsync(string id, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
@@ -68,7 +59,12 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
             return SagaAnswer.Failed(invalid);
         if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
-        return await CallAsync(id, (grain, left) => grain.ActAsync(command, idempotency, left), timeout, cancellationToken);
+        Task<SagaAnswer> Ask(ISagaGrain grain, TimeSpan left) => grain.ActAsync(command, idempotency, left);
+
+        // A late copy of another command could undo what a person has asked for since.
+        return command.Kind is SagaCommandKind.Signal or SagaCommandKind.Cancel
+            ? await RepeatAsync(id, Ask, "may have taken the request", new TimeBudget(time, timeout), cancellationToken)
+            : await CallAsync(id, Ask, timeout, cancellationToken);
     }
 
     /// <remarks>Callers compute <c>StartedBefore</c> from wall clocks, but sagas store the database's time. So it is converted.</remarks>
@@ -187,9 +183,10 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
     /// <summary>Waits until a saga has changed. On failures other than a missing saga it pauses, so that the caller can try again at once.</summary>
     private async Task<SagaAnswer> WaitAsync(string id, int rows, TimeSpan wait, CancellationToken cancellationToken)
     {
+        var waiting = new TimeBudget(time, wait < LongestWait ? wait : LongestWait);
         try
         {
-            var answer = await grains.GetGrain<ISagaGrain>(id).WaitAsync(rows, wait < LongestWait ? wait : LongestWait, cancellationToken);
+            var answer = await routes.CallAsync(id, grain => grain.WaitAsync(rows, waiting.Left, cancellationToken), new TimeBudget(time, LongestWait * 3), cancellationToken);
             if (answer.Failure is null or { Code: ErrorCode.SagaNotFound })
                 return answer;
         }
@@ -202,13 +199,26 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the saga's node did not answer"));
     }
 
+    /// <summary>Sends a request that takes effect once however often it arrives, again and again while a lost node leaves its outcome open.</summary>
+    private async Task<SagaAnswer> RepeatAsync(string id, Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask, string doubt, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        for (var isFirst = true; ; isFirst = false)
+        {
+            var answer = await CallAsync(id, ask, budget.Left, cancellationToken);
+            if (!isFirst && answer.Failure is { Code: ErrorCode.RegionUnreachable or ErrorCode.Unavailable or ErrorCode.Overloaded } unserved)
+                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {id} {doubt}; {unserved.Detail}"));
+            if (answer.Failure is not { Code: ErrorCode.OutcomeUnknown } || !await budget.TryPauseAsync(LostNodePause, cancellationToken))
+                return answer;
+        }
+    }
+
     /// <remarks>A call that a node rejected also has an unknown outcome, because an earlier attempt may have had an effect.</remarks>
     private async Task<SagaAnswer> CallAsync(string id, Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, timeout);
         try
         {
-            return await ask(grains.GetGrain<ISagaGrain>(id), budget.LeftForCallee).WaitAsync(budget.Left, time, cancellationToken);
+            return await routes.CallAsync(id, grain => ask(grain, budget.LeftForCallee), budget, cancellationToken);
         }
         catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
         {

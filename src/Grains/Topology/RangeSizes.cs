@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>How large the ranges are, as far as their nodes tell, and how long it takes to move them.</summary>
-internal sealed class RangeSizes(MetaCache meta, LiveNodes live, IGrainFactory grains, ReplicationOptions options, TimeProvider time)
+internal sealed class RangeSizes(MetaCache meta, LiveNodes live, SilentNodes silent, IGrainFactory grains, ReplicationOptions options, TimeProvider time)
 {
     /// <summary>What a move adds to an operation besides its bytes: rows of the meta range, the change of voters, a hand-over. Several run at a time.</summary>
     private const double SecondsPerMove = 0.25;
@@ -33,7 +33,7 @@ internal sealed class RangeSizes(MetaCache meta, LiveNodes live, IGrainFactory g
     {
         try
         {
-            return await grains.GetGrain<INodeGrain>(name).MeasureAsync().WaitAsync(Patience, time, cancellationToken);
+            return await silent.UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).MeasureAsync()).WaitAsync(Patience, time, cancellationToken);
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {

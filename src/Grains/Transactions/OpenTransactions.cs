@@ -1,20 +1,29 @@
+using System.Collections.Concurrent;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>Counts the interactive transactions that are open on this node.</summary>
+/// <summary>Counts the interactive transactions that are open on this node, and knows those whose grains are here.</summary>
 internal sealed class OpenTransactions
 {
+    private readonly ConcurrentDictionary<TransactionId, bool> _here = new();
     private int _count;
 
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>Whether a transaction's grain is here. It stays for a while after the transaction's end.</summary>
+    public bool Contains(TransactionId transaction) => _here.ContainsKey(transaction);
+
     /// <returns>Why there is no room; null when there is.</returns>
-    public Failure? TryEnter()
+    public Failure? TryEnter(TransactionId transaction)
     {
         if (Interlocked.Increment(ref _count) <= TransactionLimits.MaxOpenPerNode)
+        {
+            _here[transaction] = true;
             return null;
+        }
+
         Leave();
         return Failure.NotApplied(ErrorCode.Overloaded, $"{TransactionLimits.MaxOpenPerNode} transactions are open on this node, which is the limit") with
         {
@@ -23,4 +32,6 @@ internal sealed class OpenTransactions
     }
 
     public void Leave() => Interlocked.Decrement(ref _count);
+
+    public void Forget(TransactionId transaction) => _here.TryRemove(transaction, out _);
 }

@@ -30,6 +30,8 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         NoteEnd(isOver: true);
+        if (_transaction is not null)
+            open.Forget(_transaction.Id);
         return Task.CompletedTask;
     }
 
@@ -41,7 +43,7 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
         // Region and owner leave an id only 16 random bits, so two nodes can draw the same one in one millisecond.
         if (_transaction is not null)
             return Task.FromResult(TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken));
-        if (open.TryEnter() is { } full)
+        if (open.TryEnter(id) is { } full)
         {
             DeactivateOnIdle();
             return Task.FromResult(TransactionBegun.Failed(full));

@@ -29,6 +29,7 @@ internal static class TransactionParts
         {
             Ranges = provider.GetRequiredService<ITransactionRanges>(),
             Resolutions = provider.GetRequiredService<IResolutions>(),
+            Commits = provider.GetRequiredService<RunningCommits>(),
             Clock = provider.GetRequiredService<HybridLogicalClock>(),
             Time = provider.GetRequiredService<DatabaseTime>(),
             Node = node.Name,
@@ -42,7 +43,9 @@ internal static class TransactionParts
             PreparesExpiry = () => provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.PreparesExpiry) ?? false,
             Random = static () => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });
+        services.AddSingleton<RunningCommits>();
         services.AddSingleton<OpenTransactions>();
+        services.AddSingleton<CoordinatorRoutes>();
         services.AddSingleton<OneRequestRuns>();
         services.AddSingleton<SystemTransactions>();
         services.AddSingleton<TransactionSearch>();

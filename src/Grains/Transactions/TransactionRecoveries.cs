@@ -9,8 +9,8 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be carried out wait for their participants beside that.</summary>
 internal sealed class TransactionRecoveries(
-    RecoveryReports reports, ITransactionRanges ranges, IResolutions resolutions, TransactionRegions regions, HybridLogicalClock clock, ILogger<TransactionRecoveries> logger)
-    : BackgroundLoop
+    RecoveryReports reports, ITransactionRanges ranges, IResolutions resolutions, TransactionRegions regions, CoordinatorRoutes coordinators, HybridLogicalClock clock,
+    ILogger<TransactionRecoveries> logger) : BackgroundLoop
 {
     private const int MaxAtOnce = 16;
 
@@ -34,8 +34,8 @@ internal sealed class TransactionRecoveries(
 
             try
             {
-                // A coordinator that is cut off cannot finish, so its transaction counts as old at once.
-                var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
+                // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
+                var prepared = regions.IsCoordinatorCutOff(report.Transaction) || await coordinators.IsOrphanAsync(report.Transaction) ? Timestamp.Zero : report.Prepared;
                 var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
                 if (decision is { } found)
                     TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");

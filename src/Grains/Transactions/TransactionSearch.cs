@@ -2,6 +2,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -15,7 +16,9 @@ namespace GrainDb.Grains.Transactions;
 /// an answer only when every range was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the coordinator is
 /// lost, once every range was made to take nothing of the transaction any more (docs/protocols/transactions.md, "Giving up").
 /// </summary>
-internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLogicalClock clock, IGrainFactory grains, TimeProvider time) : IDisposable
+internal sealed class TransactionSearch(
+    MetaCache meta, LiveNodes live, SilentNodes silent, CoordinatorRoutes coordinators, LeaderRoutes leaders, HybridLogicalClock clock, IGrainFactory grains, TimeProvider time)
+    : IDisposable
 {
     private static readonly TimeSpan CoordinatorPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -48,7 +51,7 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
         var budget = new TimeBudget(time, timeout);
         if (!MayHaveBegun(transaction))
             return await FindDecisionAsync(transaction, timeout, cancellationToken);
-        var (hasAnswered, known) = await AskCoordinatorAsync(transaction, timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience, cancellationToken);
+        var (hasAnswered, known, _) = await AskCoordinatorAsync(transaction, timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience, cancellationToken);
         if (known is not null && known.Status != TransactionStatus.Unknown)
             return known;
         var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
@@ -76,7 +79,7 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
     }
 
     /// <summary>
-    /// Whether the coordinator is lost with its node. A node that died is declared dead after some seconds; until then nobody answers for it.
+    /// Whether the coordinator is lost with its node. A node that died is declared dead after some seconds; until then nobody answers for it. False as soon as it is silent: it may still return.
     /// </summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="isCutOff">Whether the coordinator's region is unreachable, which ends the asking.</param>
@@ -87,9 +90,9 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
         var budget = new TimeBudget(time, timeout);
         do
         {
-            var (hasAnswered, known) = await AskCoordinatorAsync(transaction, budget.AtMost(CoordinatorPatience), cancellationToken);
-            if (hasAnswered)
-                return known is null;
+            var (hasAnswered, known, isSilent) = await AskCoordinatorAsync(transaction, budget.AtMost(CoordinatorPatience), cancellationToken);
+            if (hasAnswered || isSilent)
+                return hasAnswered && known is null;
         }
         while (!isCutOff(transaction) && await budget.TryPauseAsync(Pause, cancellationToken));
 
@@ -151,16 +154,16 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
 
     private static TransactionView Unknown(TransactionId transaction, string why) => new(transaction, TransactionStatus.Unknown, Timestamp.Zero, why);
 
-    /// <returns>Whether an activation answered, and what it said: nothing when it did not begin the transaction.</returns>
-    private async Task<(bool HasAnswered, TransactionView? View)> AskCoordinatorAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <returns>Whether an activation answered; what it said, which is nothing if it did not begin the transaction; and whether only a silent node may have it.</returns>
+    private async Task<(bool HasAnswered, TransactionView? View, bool IsSilent)> AskCoordinatorAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
-            return (true, await grains.GetGrain<ITransactionGrain>(transaction.ToString()).FindAsync().WaitAsync(timeout, time, cancellationToken));
+            return (true, await coordinators.CallAsync(transaction, grain => grain.FindAsync(), new TimeBudget(time, timeout), cancellationToken), false);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            return (false, null); // its node is gone, or busy: others know what is decided
+            return (false, null, exception is CoordinatorSilentException); // its node is gone, or busy: others know what is decided
         }
     }
 
@@ -199,9 +202,17 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
             if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
                 return new(Timestamp.Zero, false, isPrepared, snapshot is not null && missing.Count == 0);
             foreach (var range in reachable.Take(MaxWakesAtOnce))
-                grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
+                Wake(range, snapshot);
             await Task.Delay(Pause, time, cancellationToken);
         }
+    }
+
+    private void Wake(RangeId range, MetaSnapshot? snapshot)
+    {
+        if (silent.IsAnySuspected && snapshot?.FindRange(range) is { } descriptor)
+            leaders.WakeWithoutDirectory(descriptor);
+        else
+            grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
     }
 
     /// <summary>The ranges that may have a part of a transaction. One that is being split off may be there before the answers are.</summary>
@@ -219,12 +230,18 @@ internal sealed class TransactionSearch(MetaCache meta, LiveNodes live, HybridLo
     {
         if (timeout <= TimeSpan.Zero)
             return [];
-        var asked = live.Names().Select(name => grains.GetGrain<INodeGrain>(name)).Select(node => fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction)).ToList();
+        var asked = live.Names().Where(name => !silent.IsSilent(name)).Select(AskAsync).ToList();
         await ((Task)Task.WhenAll(asked)).WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         cancellationToken.ThrowIfCancellationRequested();
         foreach (var late in asked.Where(one => !one.IsCompleted))
             late.Ignore();
         return [.. asked.Where(one => one.IsCompletedSuccessfully).Select(one => one.Result)];
+
+        Task<TransactionMemories> AskAsync(string name)
+        {
+            var node = grains.GetGrain<INodeGrain>(name);
+            return silent.UnlessSilentAsync(name, fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction));
+        }
     }
 
     private readonly record struct RangeAnswers(Timestamp Commit, bool IsAborted, bool IsPrepared, bool HasAskedAll);

@@ -3,7 +3,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -20,7 +19,8 @@ internal sealed class TransactionStore(
     OneRequestRuns runs,
     TransactionSearch search,
     TransactionRegions regions,
-    LeaderSearch nodes,
+    CoordinatorRoutes routes,
+    SilentNodes silent,
     MetaCache meta,
     NodeOptions node,
     IGrainFactory grains,
@@ -29,8 +29,8 @@ internal sealed class TransactionStore(
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long the grain directory may take to register a new transaction before this node looks whether another one is silent.</summary>
-    private static readonly TimeSpan RegistrationPatience = TimeSpan.FromMilliseconds(150);
+    /// <summary>How long a registration that failed waits for a node to be suspected. A killed node refuses calls at once, and is suspected later.</summary>
+    private static readonly TimeSpan SuspicionPatience = TimeSpan.FromSeconds(1);
 
     /// <remarks>The id decides which node's part of the grain directory registers the transaction. If that may be a silent node, another id is drawn.</remarks>
     public async Task<TransactionBegun> BeginAsync(TransactionOptions options, TimeSpan timeout, CancellationToken cancellationToken)
@@ -49,7 +49,7 @@ internal sealed class TransactionStore(
                 var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
                 if (!await IsHeldUpAsync(beginning, budget, cancellationToken))
                 {
-                    var begun = await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+                    var begun = await ResultOfAsync(beginning, late);
                     if (begun.Failure is { Code: ErrorCode.TransactionConflict } && !budget.IsOver)
                         continue; // another transaction has this id
                     return begun;
@@ -60,9 +60,9 @@ internal sealed class TransactionStore(
                 // On a busy node every attempt may be slow.
                 if (slow.FindIndex(attempt => attempt.Beginning.IsCompletedSuccessfully) is >= 0 and var index)
                 {
-                    (id, beginning) = slow[index];
+                    beginning = slow[index].Beginning;
                     slow.RemoveAt(index);
-                    return await CallAsync(id, (_, _) => beginning, late, TimeSpan.Zero, cancellationToken);
+                    return await beginning;
                 }
             }
         }
@@ -75,17 +75,23 @@ internal sealed class TransactionStore(
     /// <summary>Waits until a transaction has begun or failed, the time is up, or a silent node may keep it from beginning. Returns true for the last.</summary>
     private async Task<bool> IsHeldUpAsync(Task beginning, TimeBudget budget, CancellationToken cancellationToken)
     {
-        for (var looks = 0; ; looks++)
+        var waiting = beginning.WaitAsync(budget.Left, time, cancellationToken);
+        waiting.Ignore();
+        if (await silent.MayHoldUpAsync(waiting))
+            return true;
+        cancellationToken.ThrowIfCancellationRequested();
+        return beginning.IsFaulted && await silent.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
+    }
+
+    private async Task<TransactionBegun> ResultOfAsync(Task<TransactionBegun> beginning, Failure late)
+    {
+        try
         {
-            // A node that was killed refuses the call at once. The next look needs its pause then too.
-            var waiting = beginning.IsCompleted && !beginning.IsCompletedSuccessfully ? Task.Delay(budget.AtMost(RegistrationPatience), time, cancellationToken)
-                : beginning.WaitAsync(budget.AtMost(RegistrationPatience), time, cancellationToken);
-            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            var isOver = beginning.IsCompletedSuccessfully || budget.IsOver || cancellationToken.IsCancellationRequested;
-            if (!isOver && nodes.IsAnySilent() && (looks > 0 || !beginning.IsCompleted))
-                return true;
-            if (isOver || (beginning.IsCompleted && looks > 1))
-                return false;
+            return await beginning.WaitAsync(TimeSpan.Zero, time);
+        }
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        {
+            return TransactionBegun.Failed(late);
         }
     }
 
@@ -128,7 +134,7 @@ internal sealed class TransactionStore(
         var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
         while (true)
         {
-            var result = await CallAsync(transaction, (grain, left) => grain.CommitAsync(idempotency, left), unanswered, budget.Left, cancellationToken);
+            var result = await CallAsync(transaction, (grain, left) => grain.CommitAsync(idempotency, left), unanswered, budget.Left, cancellationToken, Lost(transaction));
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
                 return fence.Confirm(result);
 
@@ -159,7 +165,8 @@ internal sealed class TransactionStore(
                 (grain, left) => grain.RollbackAsync(left),
                 UnknownOf(transaction, "the transaction's node did not answer in time"),
                 budget.Left,
-                cancellationToken);
+                cancellationToken,
+                Lost(transaction));
             if (failure is { Code: ErrorCode.OutcomeUnknown } && !regions.IsCoordinatorCutOff(transaction) && await budget.TryPauseAsync(RetryPause, cancellationToken))
                 continue;
 
@@ -188,14 +195,19 @@ internal sealed class TransactionStore(
     /// <param name="unanswered">The failure if the call fails. The coordinator may have run by then, or by an earlier attempt, even if this call was rejected.</param>
     /// <param name="timeout">The time for the answer.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
+    /// <param name="ifSilent">The failure if the coordinator's node is silent, where that differs.</param>
     private async Task<T> CallAsync<T>(
-        TransactionId transaction, Func<ITransactionGrain, TimeSpan, Task<T>> ask, Failure unanswered, TimeSpan timeout, CancellationToken cancellationToken)
+        TransactionId transaction, Func<ITransactionGrain, TimeSpan, Task<T>> ask, Failure unanswered, TimeSpan timeout, CancellationToken cancellationToken, Failure? ifSilent = null)
         where T : IFailable<T>?
     {
         var budget = new TimeBudget(time, timeout);
         try
         {
-            return await ask(grains.GetGrain<ITransactionGrain>(transaction.ToString()), budget.LeftForCallee).WaitAsync(budget.Left, time, cancellationToken);
+            return await routes.CallAsync(transaction, grain => ask(grain, budget.LeftForCallee), budget, cancellationToken);
+        }
+        catch (CoordinatorSilentException) when (ifSilent is not null)
+        {
+            return T.Failed(ifSilent);
         }
         catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
         {
@@ -218,6 +230,9 @@ internal sealed class TransactionStore(
     /// <summary>Whoever has a plausible id had a transaction once.</summary>
     private Failure? OrOver(TransactionId transaction, Failure? failure) =>
         failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction) ? Over(transaction) : failure;
+
+    /// <summary>A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.</summary>
+    private static Failure Lost(TransactionId transaction) => Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that answers has transaction {transaction}");
 
     private static Failure NodeIsGone(TransactionId transaction) => UnknownOf(transaction, "the transaction's node is gone; whether it had been committed is not known yet");
 

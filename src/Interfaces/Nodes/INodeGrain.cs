@@ -47,6 +47,10 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("retire-replicas"), ResponseTimeout("00:00:30")]
     Task RetireReplicasAsync(RangeId[] ranges);
 
+    /// <summary>Makes this node's retired replicas of strong ranges take no more records, so that a leader which was not retired commits nothing.</summary>
+    [Alias("freeze-replicas"), ResponseTimeout("00:00:02")]
+    Task FreezeReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
+
     /// <summary>Asks the ranges that this node leads what they know of a transaction. The answer names the ranges that were asked.</summary>
     [Alias("find-transaction"), ResponseTimeout("00:00:05")]
     Task<TransactionMemories> FindTransactionAsync(TransactionId transaction);
@@ -57,6 +61,14 @@ public interface INodeGrain : IGrainWithStringKey
     /// </summary>
     [Alias("fence-transaction"), ResponseTimeout("00:00:05")]
     Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction);
+
+    /// <summary>Whether this node has an interactive transaction's grain, or is committing the transaction.</summary>
+    [Alias("coordinates"), ResponseTimeout("00:00:05")]
+    Task<bool> CoordinatesAsync(TransactionId transaction) => throw new NotSupportedException();
+
+    /// <summary>Whether a saga's grain is active on this node.</summary>
+    [Alias("runs-saga"), ResponseTimeout("00:00:05")]
+    Task<bool> RunsSagaAsync(string id) => throw new NotSupportedException();
 
     /// <summary>Heartbeats of many leaders. For a replica that is not in memory it answers <see cref="AppendOutcome.Unable"/>, and opens it.</summary>
     /// <param name="heartbeats">At most <see cref="RangeHeartbeat.MaxPerCall"/>.</param>

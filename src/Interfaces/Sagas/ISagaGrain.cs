@@ -20,7 +20,11 @@ public interface ISagaGrain : IGrainWithStringKey
     [Alias("act")]
     Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout);
 
-    /// <summary>Continues the saga if it is not running.</summary>
+    /// <summary>Reads the saga's log again, and continues the saga if it is not running.</summary>
     [Alias("wake")]
     Task WakeAsync();
+
+    /// <summary>Does nothing. A caller learns by it that its calls reach the grain.</summary>
+    [Alias("ping")]
+    Task PingAsync() => Task.CompletedTask;
 }

@@ -47,11 +47,12 @@ internal sealed class FakeRanges
         Clock = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
         Live = new LiveNodes(new FakeMembership(["n1", "n2", "n3", "n4"], down));
         Grains = grains;
+        Silent = new SilentNodes(options, Live, grains, Time, NullLogger<SilentNodes>.Instance);
         var storage = new NodeStorage(options, new StorageOptions(), new NativeFileSystem(), Clock, NullLogger<NodeStorage>.Instance);
         var host = new ReplicaHost(
             options, storage, local, new ReplicaTransport(grains, Live), new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default, NoTransactionRecovery.Instance, Time, NullLogger<ReplicaHost>.Instance);
-        var routes = new LeaderRoutes(options, local, host, Live, new LeaderSearch(Live, grains, Time), ReplicationOptions.Default, grains, Time);
+        var routes = Routes = new LeaderRoutes(options, local, host, Live, new LeaderSearch(Live, grains, Time), ReplicationOptions.Default, grains, Time);
         Cache = new MetaCache(storage, routes, Time);
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
@@ -61,6 +62,9 @@ internal sealed class FakeRanges
     }
 
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
+
+    /// <summary>It does not run, so it suspects nobody.</summary>
+    public SilentNodes Silent { get; }
 
     public HybridLogicalClock Clock { get; }
 
@@ -77,6 +81,8 @@ internal sealed class FakeRanges
     public MetaRequests Requests { get; }
 
     public RangeCalls Calls { get; }
+
+    public LeaderRoutes Routes { get; }
 
     public IGrainFactory Grains { get; }
 

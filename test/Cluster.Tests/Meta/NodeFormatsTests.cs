@@ -10,7 +10,7 @@ namespace GrainDb.Cluster.Tests.Meta;
 /// <summary>In a rolling upgrade nothing is written that a node of an earlier version would not understand.</summary>
 public sealed class NodeFormatsTests
 {
-    private const string Today = """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1,"state":"Active","http":null,"recordFormat":6}""";
+    private const string Today = """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1,"state":"Active","http":null,"recordFormat":7}""";
 
     /// <summary>As release 1969709 writes it.</summary>
     private const string Earlier = """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1,"state":"Active","http":null}""";

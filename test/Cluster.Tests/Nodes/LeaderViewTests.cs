@@ -28,5 +28,5 @@ public sealed class LeaderViewTests
 
     private static ClusterView ViewOf(FakeRanges ranges) => new(
         new NodeOptions { Name = "n4", DataDirectory = "", BootstrapNodes = ["n1"] }, ranges.Requests, membership: null!, storage: null!, clocks: null!,
-            ranges.Live, sizes: null!, ranges.Grains, silo: null!, ranges.Time);
+            ranges.Live, ranges.Silent, sizes: null!, ranges.Grains, silo: null!, ranges.Time);
 }

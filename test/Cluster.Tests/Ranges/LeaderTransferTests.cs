@@ -63,5 +63,5 @@ public sealed class LeaderTransferTests
     /// <summary>What tells of this node alone is not looked at.</summary>
     private static ClusterView ViewOf(FakeRanges ranges) => new(
         new NodeOptions { Name = "n4", DataDirectory = "", BootstrapNodes = ["n1"] }, ranges.Requests, membership: null!, storage: null!, clocks: null!,
-            ranges.Live, sizes: null!, ranges.Grains, silo: null!, ranges.Time);
+            ranges.Live, ranges.Silent, sizes: null!, ranges.Grains, silo: null!, ranges.Time);
 }

@@ -140,7 +140,7 @@ public sealed class ForcedFailoverTests
         return [new(from, result.CommitTimestamp, -number - 1), new(to, result.CommitTimestamp, number + 1)];
     }
 
-    /// <summary>Prepares a write in us whose anchor is in eu, as a coordinator does that dies before it sends the decision.</summary>
+    /// <summary>Prepares a write in us whose anchor is in eu, as a coordinator does that hangs before it sends the decision.</summary>
     private static async Task<(TransactionId Id, Timestamp At)> PrepareAsync(ClusterNode us, string key, bool commitsAtHome)
     {
         var ranges = us.Services.GetRequiredService<ITransactionRanges>();
@@ -154,6 +154,7 @@ public sealed class ForcedFailoverTests
             Generation = 1,
             Writes = [new(ViewOf(us).FindKeyspace(keyspace)!.RoutingKeyOf(Encoding.UTF8.GetBytes(key)), WriteKind.Put, Encoding.UTF8.GetBytes(id.ToString()), "", default, null)],
         };
+        us.Services.GetRequiredService<RunningCommits>().Add(id); // else recovery aborts it before the cut
         var prepared = await ranges.PrepareAsync(other, new RangePrepare(Work("ledger"), [anchor, other]), Hanging.Limit);
         Assert.Null(prepared.Failure);
         if (!commitsAtHome)

@@ -1,42 +1,31 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>
-/// Requests that are on their way to a leader that falls silent go to its successor. No node is ever declared dead here, so a request that waits for the old leader
-/// fails, however much time it has.
-/// </summary>
+/// <summary>Requests that are on their way to a leader that falls silent go to its successor.</summary>
 public sealed class SilentLeaderTests : IAsyncDisposable
 {
     private static readonly WriteCondition Absent = new(ConditionKind.NotExists, default);
 
-    private readonly TestDirectory _directory = new();
-    private readonly Network _network = new();
-    private GrainDbCluster _cluster = null!;
+    private readonly UnburiedCluster _nodes = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        _network.Heal();
-        await _cluster.DisposeAsync();
-        _directory.Dispose();
-    }
+    private GrainDbCluster Cluster => _nodes.Cluster;
+
+    public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Requests_of_every_kind_are_answered_by_the_successor_and_take_effect_once(bool isKilled)
     {
-        await StartAsync(nodes: 4);
-        var range = await WatchedRange.CreateAsync(_cluster, "silent");
+        await _nodes.StartAsync(nodes: 4);
+        var range = await WatchedRange.CreateAsync(Cluster, "silent");
         var (leader, outsider) = (range.Order[0], Enumerable.Range(0, 4).Except(range.Order).Single());
         int[] others = [range.Order[1], range.Order[2], outsider];
         var transactions = new Dictionary<int, TransactionId>();
@@ -44,7 +33,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         {
             await range.UntilWrittenAsync(node, $"old{node}", "v");
             transactions[node] = await BeginAsync(node);
-            Assert.Null(await _cluster.Transactions(node).WriteAsync(transactions[node], range.Keyspace, Put($"committed{node}"), GrainDbCluster.Timeout, Token));
+            Assert.Null(await Cluster.Transactions(node).WriteAsync(transactions[node], range.Keyspace, Put($"committed{node}"), GrainDbCluster.Timeout, Token));
         }
 
         // One write is committed, and only its answer is lost.
@@ -53,17 +42,17 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         var committed = Timestamp.Zero;
         using (var held = await range.HoldLeaderAsync())
         {
-            _network.CutOneWay($"Silo_{leader}", $"Silo_{outsider}");
-            unanswered = _cluster.PutAsync(outsider, range.Keyspace, "once", "v", Absent);
-            await _cluster.UntilAsync(async () => !(committed = (await _cluster.GetAsync(leader, range.Keyspace, "once")).Version).IsZero);
+            _nodes.Network.CutOneWay($"Silo_{leader}", $"Silo_{outsider}");
+            unanswered = Cluster.PutAsync(outsider, range.Keyspace, "once", "v", Absent);
+            await Cluster.UntilAsync(async () => !(committed = (await Cluster.GetAsync(leader, range.Keyspace, "once")).Version).IsZero);
             Assert.False(unanswered.IsCompleted);
 
-            _network.Isolate($"Silo_{leader}", _cluster.Silos.Keys, CutKind.BlackHole);
+            _nodes.Silence(leader);
             underWay = [.. others.SelectMany(node => SendAll(node, range.Keyspace, transactions[node]))];
         }
 
         if (isKilled)
-            _cluster.Crash(leader);
+            Cluster.Crash(leader);
         var once = await unanswered;
         Assert.Equal((null, committed), (once.Failure, once.Version));
         await Task.WhenAll(underWay);
@@ -71,27 +60,27 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         // The silent node's part of the grain directory has about a quarter of all ids.
         await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => BeginAsync(outsider)));
         foreach (var key in others.SelectMany(node => new[] { $"put{node}", $"new{node}", $"count{node}", $"committed{node}" }).Append("once"))
-            Assert.Single((await _cluster.Keys(outsider).HistoryAsync(range.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, Token)).Versions);
+            Assert.Single((await Cluster.Keys(outsider).HistoryAsync(range.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, Token)).Versions);
     }
 
     [Fact]
     public async Task The_meta_range_is_read_and_written_at_its_next_leader()
     {
-        await StartAsync(nodes: 4);
-        await _cluster.Service<MetaRequests>(0).RefreshAsync(Token);
-        var range = new WatchedRange(_cluster, "", _cluster.Service<MetaCache>(0).MetaRange);
+        await _nodes.StartAsync(nodes: 4);
+        await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
+        var range = new WatchedRange(Cluster, "", Cluster.Service<MetaCache>(0).MetaRange);
         var (leader, follower, outsider) = (range.Order[0], range.Order[1], Enumerable.Range(0, 4).Except(range.Order).Single());
-        var based = await _cluster.Service<MetaRequests>(follower).RefreshAsync(Token);
+        var based = await Cluster.Service<MetaRequests>(follower).RefreshAsync(Token);
         Task reading, writing;
         using (await range.HoldLeaderAsync())
         {
-            _network.Isolate($"Silo_{leader}", _cluster.Silos.Keys, CutKind.BlackHole);
-            reading = _cluster.Service<MetaRequests>(outsider).RefreshAsync(Token);
-            writing = _cluster.Service<MetaRequests>(follower).TryChangeAsync(based, based.Catalog, [], Token);
+            _nodes.Silence(leader);
+            reading = Cluster.Service<MetaRequests>(outsider).RefreshAsync(Token);
+            writing = Cluster.Service<MetaRequests>(follower).TryChangeAsync(based, based.Catalog, [], Token);
         }
 
         await Task.WhenAll(reading, writing).WaitAsync(Hanging.Limit, Token);
-        Assert.True((await _cluster.Service<MetaRequests>(outsider).RefreshAsync(Token)).Version > based.Version);
+        Assert.True((await Cluster.Service<MetaRequests>(outsider).RefreshAsync(Token)).Version > based.Version);
     }
 
     /// <summary>Its voters miss no leader, and the grain directory places the next one on the silent node.</summary>
@@ -100,37 +89,26 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     [InlineData(true)]
     public async Task An_idle_range_whose_first_node_is_silent_gets_a_leader_and_transactions_begin(bool isKilled)
     {
-        await StartAsync(nodes: 3);
-        var range = await WatchedRange.CreateAsync(_cluster, "idle");
+        await _nodes.StartAsync(nodes: 3);
+        var range = await WatchedRange.CreateAsync(Cluster, "idle");
         var (first, others) = (range.Order[0], range.Order[1..]);
-        await _cluster.UntilAsync(async () =>
+        await Cluster.UntilAsync(async () =>
         {
             foreach (var node in range.Order)
                 await range.ReleaseAsync(node);
             return Array.TrueForAll(others, node => !range.Host(node).FindOpen(range.Id)!.ExpectsLeader);
         });
-        if (isKilled)
-            _cluster.Crash(first);
-        else
-            _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
+        _nodes.Silence(first, isKilled);
 
-        Assert.Null((await _cluster.PutAsync(others[1], range.Keyspace, "key", "v", Absent)).Failure);
+        Assert.Null((await Cluster.PutAsync(others[1], range.Keyspace, "key", "v", Absent)).Failure);
         await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => BeginAsync(others[1])));
     }
 
     private static KeyWrite Put(string key) => new(Encoding.UTF8.GetBytes(key), WriteKind.Put, "1"u8.ToArray(), "text/plain", default, null);
 
-    private async Task StartAsync(int nodes)
-    {
-        _cluster = await GrainDbCluster.StartAsync(
-            _directory, [.. Enumerable.Repeat(1.0, nodes)], new StorageOptions(), _network, buriesFast: false,
-            (_, services) => services.Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false));
-        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, nodes).All(node => _cluster.Service<MetaCache>(node).Current is { WritesHaveIds: true })));
-    }
-
     private async Task<TransactionId> BeginAsync(int node)
     {
-        var begun = await _cluster.Transactions(node).BeginAsync(new TransactionOptions(null, false, default, TimeSpan.FromSeconds(60)), GrainDbCluster.Timeout, Token);
+        var begun = await Cluster.Transactions(node).BeginAsync(new TransactionOptions(null, false, default, TimeSpan.FromSeconds(60)), GrainDbCluster.Timeout, Token);
         Assert.Null(begun.Failure);
         return begun.Id;
     }
@@ -138,16 +116,16 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     /// <summary>Sends one request of each kind; each task checks its answer.</summary>
     private Task[] SendAll(int node, string keyspace, TransactionId transaction)
     {
-        var (keys, transactions, timeout) = (_cluster.Keys(node), _cluster.Transactions(node), GrainDbCluster.Timeout);
+        var (keys, transactions, timeout) = (Cluster.Keys(node), Cluster.Transactions(node), GrainDbCluster.Timeout);
         var delete = Put($"old{node}") with { Kind = WriteKind.Delete, Value = default };
         var count = new TransactRequest { Writes = [new TransactWrite(keyspace, Put($"count{node}") with { Value = default }, Increment: 1)] };
         return
         [
-            CheckAsync(_cluster.PutAsync(node, keyspace, $"put{node}", "v"), put => Assert.Null(put.Failure)),
-            CheckAsync(_cluster.PutAsync(node, keyspace, $"new{node}", "v", Absent), put => Assert.Null(put.Failure)),
-            CheckAsync(_cluster.PutAsync(node, keyspace, "first", "v", Absent), put => Assert.Equal(ErrorCode.VersionMismatch, put.Failure?.Code)),
+            CheckAsync(Cluster.PutAsync(node, keyspace, $"put{node}", "v"), put => Assert.Null(put.Failure)),
+            CheckAsync(Cluster.PutAsync(node, keyspace, $"new{node}", "v", Absent), put => Assert.Null(put.Failure)),
+            CheckAsync(Cluster.PutAsync(node, keyspace, "first", "v", Absent), put => Assert.Equal(ErrorCode.VersionMismatch, put.Failure?.Code)),
             CheckAsync(keys.WriteAsync(keyspace, delete, new WriteOptions(WriteLevel.Quorum, null), timeout, Token).AsTask(), done => Assert.Equal((null, true), (done.Failure, done.Existed))),
-            CheckAsync(_cluster.GetAsync(node, keyspace, "first"), read => Assert.True(read.Found, read.Failure?.Detail)),
+            CheckAsync(Cluster.GetAsync(node, keyspace, "first"), read => Assert.True(read.Found, read.Failure?.Detail)),
             CheckAsync(keys.ScanAsync(keyspace, new ScanQuery(default, null, default, 10, false, false, null), default, timeout, Token).AsTask(), page => Assert.NotEmpty(page.Items)),
             CheckAsync(transactions.TransactAsync(count, timeout, Token).AsTask(), done => Assert.Equal([1], done.Increments)),
             CheckAsync(transactions.CommitAsync(transaction, null, timeout, Token), done => Assert.Null(done.Failure)),

@@ -50,7 +50,7 @@ public sealed class LostNodeTests : IAsyncLifetime
 
         var saga = await _client.EndAsync(0, "killed");
         Assert.Equal("completed", saga.Summary.Status);
-        Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 3); // both nodes that are left may activate it while the membership changes
+        Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 4); // a stand-in, and both nodes that are left may activate it while the membership changes
         Assert.Single(await _client.HistoryAsync(1, "killed"), row => row == "stepScheduled second");
     }
 

@@ -42,7 +42,7 @@ public sealed class TransactionSearchTests
 
     private async Task<TransactionView?> FindAsync(TimeSpan age)
     {
-        using var search = new TransactionSearch(_ranges.Cache, _ranges.Live, _ranges.Clock, _ranges.Grains, _ranges.Time);
+        using var search = new TransactionSearch(_ranges.Cache, _ranges.Live, _ranges.Silent, coordinators: null!, _ranges.Routes, _ranges.Clock, _ranges.Grains, _ranges.Time);
         var transaction = new TransactionId(_ranges.Clock.Now(), 1);
         _ranges.Time.Advance(age + TimeSpan.FromSeconds(1));
         return await search.FindDecisionAsync(transaction, Patience, TestContext.Current.CancellationToken);

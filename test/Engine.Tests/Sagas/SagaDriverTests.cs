@@ -57,6 +57,22 @@ public sealed class SagaDriverTests
     }
 
     [Fact]
+    public void Told_of_another_activation_it_decides_nothing_by_an_append_that_was_under_way()
+    {
+        var driver = NewDriver();
+        driver.Propose(Start(1));
+        _log.AddRange(Next<SagaEffect.Append>(driver).Rows);
+        _log.Add(SagaJson.Encode(new SagaEvent.Operator(Now, SagaOperatorAction.Pause, null, "a", "b", default)));
+        driver.Reread();
+        driver.Propose(SagaProposal.Operator(SagaOperatorAction.Resume, null, "a", "b", default, null, _verdicts.Add));
+        driver.Appended(SagaAppendOutcome.Appended, Now);
+
+        var append = Next<SagaEffect.Append>(Loaded(driver));
+
+        Assert.Equal((3, false), (append.From, append.After.IsPaused));
+    }
+
+    [Fact]
     public void Who_lost_reads_again_and_decides_anew()
     {
         var driver = NewDriver();

@@ -291,10 +291,10 @@ public sealed class PreparingTests
     {
         var rig = new ParticipantRig();
         var (id, _) = rig.Prepared(RangeRig.Put("a", "1"));
-        rig.Range.Pass(TimeSpan.FromSeconds(4));
+        rig.Range.Pass(TimeSpan.FromSeconds(0.9));
         Assert.Empty(rig.Range.Recovery.Asked);
 
-        rig.Range.Pass(TimeSpan.FromSeconds(2));
+        rig.Range.Pass(TimeSpan.FromSeconds(0.7));
         Assert.Contains(id, rig.Range.Recovery.Asked);
 
         rig.Restart();
@@ -308,7 +308,7 @@ public sealed class PreparingTests
         var (id, _) = rig.Prepared(RangeRig.Put("a", "1"));
         _ = rig.BeginRead("a");
 
-        rig.Range.Pass(TimeSpan.FromSeconds(1.5));
+        rig.Range.Pass(TimeSpan.FromSeconds(0.9));
 
         Assert.Contains(id, rig.Range.Recovery.Asked);
     }

@@ -189,6 +189,21 @@ internal sealed class FaultCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Waits until no range of any keyspace lacks a replica.</summary>
+    /// <returns>Whether that was so in time.</returns>
+    public async Task<bool> SeesHealthyAsync(CancellationToken cancellationToken)
+    {
+        var waited = System.Diagnostics.Stopwatch.StartNew();
+        while (await AskAsync<RangeSightList>(Nodes[0], "/v1/ranges?unhealthy=true", cancellationToken) is not { Ranges.Count: 0 })
+        {
+            if (waited.Elapsed > Hanging.Limit)
+                return false;
+            await Task.Delay(50, cancellationToken); // between two questions to other processes
+        }
+
+        return true;
+    }
+
     /// <summary>Waits until some replica of a node is in a state.</summary>
     /// <returns>Whether it was seen in time.</returns>
     public async Task<bool> SeesAsync(ClusterNode node, string state, CancellationToken cancellationToken)

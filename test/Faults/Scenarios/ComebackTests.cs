@@ -7,6 +7,9 @@ namespace GrainDb.Faults.Scenarios;
 /// <summary>One node after the other is away until the others have declared it dead. Each comes back in its own process.</summary>
 public sealed class ComebackTests
 {
+    /// <summary>So many sagas end before the first fault.</summary>
+    private const int WarmSagas = 30;
+
     private static readonly TimeSpan OthersAnswerWithin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ServesAgainWithin = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(3);
@@ -45,14 +48,7 @@ public sealed class ComebackTests
     public async Task Nodes_that_are_paused_in_turn_come_back_in_their_processes()
     {
         await using var run = await FaultRun.StartAsync(Patient, new LoopbackNetwork(), null, TestContext.Current.CancellationToken);
-        var pauses = new List<(string Node, TimeSpan From, TimeSpan To)>();
-        foreach (var round in run.Rounds(few: 1))
-        {
-            var victim = round == 1 ? await run.Cluster.LeaderAsync(TestContext.Current.CancellationToken) : run.Cluster.Nodes[round % FaultRun.Nodes];
-            var (from, to) = await AwayAsync(run, victim, "is paused", victim.Pause, victim.Resume);
-            pauses.Add((victim.Name, from, to));
-        }
-
+        var pauses = await PauseInTurnAsync(run);
         await FinishAsync(run);
 
         // A request at the paused node itself waits in its kernel.
@@ -63,6 +59,36 @@ public sealed class ComebackTests
         var waited = slowest.Returned - slowest.Invoked;
         Report.Say($"the slowest request that was served took {waited.TotalMilliseconds:0} ms: {slowest}");
         Promised.Within(LongestWait + run.StalledBetween(slowest.Invoked, slowest.Returned), waited, "a request");
+    }
+
+    /// <summary>Refusals count here too: a client that waits does not know which answer it will get.</summary>
+    [LongFact]
+    public async Task Requests_of_every_kind_do_not_wait_until_a_paused_node_is_declared_dead()
+    {
+        await using var run = await FaultRun.StartAsync(Patient with { Clients = FaultRun.Nodes }, new LoopbackNetwork(), null, TestContext.Current.CancellationToken);
+        await using var load = new EveryRequest(run.History, Patient.Patience);
+        await load.StartAsync(run.Cluster.Nodes);
+        await run.UntilAsync(() => load.Requests.Count(request => request is { Kind: "saga wait", Answer.IsDone: true }) >= WarmSagas, "no saga ends");
+        var pauses = await PauseInTurnAsync(run);
+        await load.StopAsync();
+        await FinishAsync(run);
+
+        TimeSpan Waited(TimedRequest request) => request.Returned - request.Invoked - run.StalledBetween(request.Invoked, request.Returned);
+        var kinds = load.Requests
+            .Where(request => !pauses.Exists(pause => pause.Node == request.Node && request.Invoked < pause.To && request.Returned > pause.From))
+            .GroupBy(request => request.Kind)
+            .Select(kind => (Slowest: kind.MaxBy(Waited)!, All: kind.ToList()))
+            .OrderBy(kind => Waited(kind.Slowest))
+            .ToList();
+        foreach (var (slowest, all) in kinds)
+        {
+            var answers = string.Join(", ", all.CountBy(request => request.Answer.Said).Select(said => $"{said.Value} x {said.Key}"));
+            Report.Say($"{slowest.Kind}: at most {Waited(slowest).TotalMilliseconds:0} ms ({slowest.Answer.Said} at {slowest.Node}, sent at {slowest.Invoked.TotalSeconds:0.0} s); {answers}");
+        }
+
+        Assert.All(kinds, kind => Assert.Contains(kind.All, request => request.Answer.IsDone || request.Answer.Said == "404 key_not_found"));
+        Assert.DoesNotContain(load.Requests, request => request.Answer.Said.StartsWith("500", StringComparison.Ordinal));
+        Promised.Within(LongestWait, Waited(kinds[^1].Slowest), kinds[^1].Slowest.Kind);
     }
 
     /// <summary>The third node vouches for both, so neither is declared dead. Only a time can show a connection that TCP keeps silent.</summary>
@@ -77,6 +103,22 @@ public sealed class ComebackTests
         network.Heal(run.Cluster.Nodes);
         await run.WholeAgainAsync("the link is back", ServesAgainWithin); // as the first node sees it, which has to ask the second
         await FinishAsync(run);
+    }
+
+    private static async Task<List<(string Node, TimeSpan From, TimeSpan To)>> PauseInTurnAsync(FaultRun run)
+    {
+        var pauses = new List<(string Node, TimeSpan From, TimeSpan To)>();
+        foreach (var round in run.Rounds(few: 1))
+        {
+            // A keyspace that was created while a node was away has no majority to spare until that node has its replicas.
+            Assert.True(await run.Cluster.SeesHealthyAsync(TestContext.Current.CancellationToken), "a range stays unhealthy");
+            var victim = round == 1 ? await run.Cluster.LeaderAsync(TestContext.Current.CancellationToken) : run.Cluster.Nodes[round % FaultRun.Nodes];
+            var (from, to) = await AwayAsync(run, victim, "is paused", victim.Pause, victim.Resume);
+            Report.Say($"{victim.Name} was paused from {from.TotalSeconds:0.0} s to {to.TotalSeconds:0.0} s");
+            pauses.Add((victim.Name, from, to));
+        }
+
+        return pauses;
     }
 
     /// <returns>When the fault began and ended.</returns>

@@ -1,0 +1,16 @@
+namespace GrainDb.Grains.Placement;
+
+/// <summary>Key of a saga's stand-in: <c>saga@node</c>. No saga's id contains the separator.</summary>
+/// <param name="Saga">The saga's id.</param>
+/// <param name="Node">The node to which the grain is pinned.</param>
+internal readonly record struct StandInKey(string Saga, string Node)
+{
+    private const char Separator = '@';
+
+    /// <exception cref="FormatException">It is no such key.</exception>
+    public static StandInKey Parse(string key) => key.Split(Separator, 2) is [{ Length: > 0 } saga, { Length: > 0 } node]
+        ? new(saga, node)
+        : throw new FormatException($"'{key}' is not SAGA{Separator}NODE");
+
+    public GrainId ToGrainId() => GrainId.Create(GrainTypes.SagaStandIn, $"{Saga}{Separator}{Node}");
+}

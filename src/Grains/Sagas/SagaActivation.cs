@@ -1,0 +1,388 @@
+using System.Text.Json;
+using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Sagas;
+
+/// <summary>
+/// Runs one saga: carries out the effects that its <see cref="SagaDriver"/> returns. All state is in the saga's log. The activation ends when the saga has
+/// ended, or has nothing to do for longer than <see cref="IdleLimit"/>; <see cref="SagaSupervisor"/> wakes it when something is due. The grain is reentrant,
+/// because requests must not wait for service calls. The driver allows for that. Another activation may append to the same log, so an answer that appends
+/// nothing rests on a look at the log's end.
+/// </summary>
+internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions, SagaCalls calls, SagaHomes homes, IHostApplicationLifetime host, DatabaseTime time, ILogger logger)
+    : Grain, ISagaGrain, IDisposable
+{
+    /// <summary>An activation with nothing to do for longer than this ends.</summary>
+    private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan LogTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long until an unusable log is read again. A person must act first.</summary>
+    private static readonly TimeSpan UnusablePause = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan ShortestTimer = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan LongestTimer = TimeSpan.FromMinutes(5);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly List<TaskCompletionSource> _watchers = [];
+    private CancellationToken _stopped;
+    private SagaDriver _driver = null!;
+    private IGrainTimer? _timer;
+    private bool _hasBegun;
+    private bool _isDriving;
+    private bool _hasWork;
+    private bool _isRetired;
+    private int _requests;
+    private Failure? _unusable;
+    private Timestamp _failedOverAt;
+
+    protected abstract string Id { get; }
+
+    /// <summary>After so long a request that waits gets the saga as it is.</summary>
+    protected virtual TimeSpan LongestWait => TimeSpan.MaxValue;
+
+    private DateTimeOffset Now => time.GetUtcNow();
+
+    public void Dispose() => _stopping.Dispose();
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        _driver = new SagaDriver(Id, Random.Shared.NextDouble);
+        _stopped = _stopping.Token;
+        return Task.CompletedTask;
+    }
+
+    public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        await _stopping.CancelAsync();
+        foreach (var watcher in _watchers)
+            watcher.TrySetResult();
+    }
+
+    public Task PingAsync() => Task.CompletedTask;
+
+    public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) => ServeAsync(() => BeginAsync(start, timeout));
+
+    public Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken) =>
+        ServeAsync(() => WatchAsync(rows, wait < LongestWait ? wait : LongestWait, cancellationToken));
+
+    public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) => ServeAsync(() => ObeyAsync(command, idempotency, timeout));
+
+    /// <remarks>Returns at once, so that the supervisor does not wait for a log.</remarks>
+    public Task WakeAsync()
+    {
+        _driver.Reread();
+        Drive();
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Called when the log has been read or appended to.</summary>
+    protected virtual void OnLogSeen()
+    {
+    }
+
+    /// <summary>Ends the activation after its requests, whatever the saga has to do.</summary>
+    protected void Retire()
+    {
+        _isRetired = true;
+        Drive();
+    }
+
+    /// <summary>Orleans holds new calls back while an activation ends, and it ends only after the running ones. So it must not begin to end during a request.</summary>
+    private async Task<SagaAnswer> ServeAsync(Func<Task<SagaAnswer>> serve)
+    {
+        _requests++;
+        try
+        {
+            return await serve();
+        }
+        finally
+        {
+            if (--_requests == 0)
+                Drive();
+        }
+    }
+
+    private async Task<SagaAnswer> BeginAsync(SagaStart start, TimeSpan timeout)
+    {
+        if (homes.WhyNotIn(SagaId.RegionOf(Id)) is { } homeless)
+            return SagaAnswer.Failed(homeless);
+        var budget = new TimeBudget(time, timeout);
+        var (failure, definition) = start.Version is { } version
+            ? await definitions.FindAsync(start.Definition, version, timeout, CancellationToken.None)
+            : await definitions.FindNewestAsync(start.Definition, timeout, CancellationToken.None);
+        if (failure is not null)
+            return SagaAnswer.Failed(failure);
+        if (await CatchUpAsync(budget.Left) is { } unread)
+            return SagaAnswer.Failed(unread);
+        var input = JsonSerializer.Deserialize<JsonElement>(start.Input.Span);
+        return await ProposeAsync(
+            done => SagaProposal.Start(Id, definition!, start.Version is not null && !start.IsSameOnAnyVersion, input, start.TraceParent, done), budget.Left);
+    }
+
+    private async Task<SagaAnswer> WatchAsync(int rows, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        var budget = new TimeBudget(time, wait);
+        var look = await ProposeAsync(SagaProposal.Look, LogTimeout);
+        if (look.Failure is not null)
+            return look;
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, host.ApplicationStopping);
+        while (_driver.State is { End: null } state && state.Rows <= rows && budget.Left is var left && left > TimeSpan.Zero && !_stopping.IsCancellationRequested)
+        {
+            var watcher = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _watchers.Add(watcher);
+            DelayDeactivation(left);
+            await watcher.Task.WaitAsync(left, time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            _watchers.Remove(watcher);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (host.ApplicationStopping.IsCancellationRequested)
+                return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "this node is stopping; the saga continues on another node")); // a waiting call would delay the stop
+        }
+
+        return _driver.State is { End: null } last && last.Rows <= rows ? await LookAsync(LogTimeout) : View(isRepeated: false);
+    }
+
+    private async Task<SagaAnswer> ObeyAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout)
+    {
+        var budget = new TimeBudget(time, timeout);
+        var look = await LookAsync(timeout);
+        if (look.Failure is not null)
+            return look;
+        if (idempotency is not null)
+        {
+            var (failure, isRepeated) = await log.FindRepeatedAsync(Id, idempotency, budget.Left);
+            if (failure is not null || isRepeated)
+                return failure is null ? View(isRepeated: true) : SagaAnswer.Failed(failure);
+        }
+
+        var payload = command.Payload.IsEmpty ? default : JsonSerializer.Deserialize<JsonElement>(command.Payload.Span);
+        if (await SettleAsync(command, payload, budget.Left) is { } unsettled)
+            return SagaAnswer.Failed(unsettled);
+        return await ProposeAsync(done => SagaCommands.ToProposal(command, payload, idempotency, done), budget.Left);
+    }
+
+    /// <summary>The saga as its log has it now.</summary>
+    private async Task<SagaAnswer> LookAsync(TimeSpan timeout)
+    {
+        var budget = new TimeBudget(time, timeout);
+        return await CatchUpAsync(timeout) is { } unread ? SagaAnswer.Failed(unread) : await ProposeAsync(SagaProposal.Look, budget.Left);
+    }
+
+    /// <summary>Has the driver read the log again if another activation has appended to it.</summary>
+    /// <returns>Why that is not known; otherwise null.</returns>
+    private async Task<Failure?> CatchUpAsync(TimeSpan timeout)
+    {
+        if (!_hasBegun || _driver.State is { End: not null })
+            return null;
+        var known = _driver.State?.Rows ?? 0;
+        var (failure, rest, _) = await log.ReadRowsAsync(Id, known, int.MaxValue, timeout, _stopped);
+        if (known + rest.Count > (_driver.State?.Rows ?? 0))
+            _driver.Reread();
+        return failure;
+    }
+
+    /// <summary>Proposes a request to the driver, and waits until it is committed, refused or out of time.</summary>
+    private async Task<SagaAnswer> ProposeAsync(Func<Action<SagaVerdict>, SagaProposal> make, TimeSpan timeout)
+    {
+        var decided = new TaskCompletionSource<SagaVerdict>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var proposal = make(verdict => decided.TrySetResult(verdict));
+        if (_unusable is { } unusable)
+            return SagaAnswer.Failed(unusable);
+        if (_driver.Propose(proposal) is { } full)
+            return SagaAnswer.Failed(full);
+        Drive();
+        if (timeout > TimeSpan.Zero)
+            await ((Task)decided.Task).WaitAsync(timeout, time, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (!decided.Task.IsCompleted)
+        {
+            var isCertain = _driver.Withdraw(proposal);
+            return SagaAnswer.Failed(isCertain
+                ? _unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} did not answer in time")
+                : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the request may have taken effect, or may still do so; see the history of saga {Id}"));
+        }
+
+        return await decided.Task switch
+        {
+            SagaVerdict.Refused refused => SagaAnswer.Failed(refused.Why),
+            SagaVerdict.Already already => View(already.IsRepeated),
+            _ => View(isRepeated: false),
+        };
+    }
+
+    /// <summary>Settles a step at its service before the saga records it, so that delayed calls have no effect.</summary>
+    private async Task<Failure?> SettleAsync(SagaCommand command, JsonElement output, TimeSpan timeout)
+    {
+        var budget = new TimeBudget(time, timeout);
+        foreach (var (step, isUndo) in SagaCommands.ToSettle(command, _driver.State!))
+        {
+            if (await calls.SettleAsync(_driver.State!, step, isUndo, command.Kind == SagaCommandKind.Skip, output, budget.Left) is { } why)
+                return Failure.Unknown(ErrorCode.OutcomeUnknown, $"step '{step.Step.Name}' may be settled at service '{step.Step.Service}' but not in the saga: {why}; repeat the request");
+        }
+
+        return null;
+    }
+
+    private SagaAnswer View(bool isRepeated) => _driver.State is { } state
+        ? new SagaAnswer { Saga = SagaViews.ToView(state, Now), IsRepeated = isRepeated }
+        : SagaAnswer.Failed(_unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} is being read"));
+
+    /// <summary>Lets the driver continue from its present state. Calls that are under way continue by themselves.</summary>
+    private void Drive()
+    {
+        _hasBegun = _hasWork = true;
+        if (!_isDriving && !_stopping.IsCancellationRequested)
+            _ = DriveAsync();
+    }
+
+    private async Task DriveAsync()
+    {
+        _isDriving = true;
+        try
+        {
+            while (_hasWork && !_stopping.IsCancellationRequested)
+            {
+                _hasWork = false;
+                NoteFailover();
+                foreach (var effect in _driver.Next(Now))
+                    await PerformAsync(effect);
+            }
+        }
+        catch (Exception exception)
+        {
+            SagasLog.DriveFailed(logger, exception, Id);
+            DeactivateOnIdle(); // the next activation reads the state from the log
+        }
+        finally
+        {
+            _isDriving = false;
+        }
+    }
+
+    private void NoteFailover()
+    {
+        if (homes.FailedOverAt(Id) is var at && at == _failedOverAt)
+            return;
+        _failedOverAt = at;
+        _driver.FailedOver(at.ToTime());
+    }
+
+    private async Task PerformAsync(SagaEffect effect)
+    {
+        switch (effect)
+        {
+            case SagaEffect.Load:
+                await LoadAsync();
+                _hasWork = true;
+                break;
+            case SagaEffect.Append append:
+                await AppendAsync(append);
+                _hasWork = true;
+                break;
+            case SagaEffect.Call call:
+                _ = CallAsync(call.Step);
+                _hasWork = true; // other work may be due
+                break;
+            case SagaEffect.Wait wait:
+                SetTimer(wait.Until);
+                break;
+        }
+    }
+
+    private async Task LoadAsync()
+    {
+        try
+        {
+            var read = await log.ReadAsync(Id, LogTimeout, _stopped);
+            if (read.Failure is null)
+            {
+                _driver.Loaded(read.Definition, read.Rows);
+                _unusable = null;
+                NotifyWatchers();
+                return;
+            }
+        }
+        catch (Exception exception) when (exception is InvalidDataException or JsonException)
+        {
+            SagasLog.Unusable(logger, exception, Id);
+            _unusable = Failure.NotApplied(ErrorCode.Internal, $"the log of saga {Id} cannot be used: {exception.Message}");
+        }
+
+        if (_unusable is null)
+            _driver.LoadFailed(Now);
+        else
+            _driver.Unusable(Now + UnusablePause);
+    }
+
+    private async Task AppendAsync(SagaEffect.Append append)
+    {
+        var (outcome, failure) = await log.AppendAsync(append, LogTimeout, _failedOverAt);
+        _driver.Appended(outcome, Now);
+        if (outcome == SagaAppendOutcome.Unknown || (outcome == SagaAppendOutcome.Lost && append.From > 0)) // a repeated start is harmless
+        {
+            SagaInstruments.Lost.Add(1);
+            SagasLog.ReadAgain(logger, Id, SagaJson.NameOf(outcome), failure?.Detail);
+        }
+
+        if (outcome != SagaAppendOutcome.Appended)
+            return;
+        SagaInstruments.Appended(append);
+        SagasLog.Appended(logger, Id, append.Rows.Count, SagaJson.NameOf(append.After.StatusAt(Now)));
+        if ((append.After.IsHeld ? SagaIndexRow.StepOf(append.After)?.Step.Name : append.After.StuckIn) is { } stuck)
+            SagasLog.Stuck(logger, Id, stuck, append.After.WhyHere(Now));
+        NotifyWatchers();
+    }
+
+    private async Task CallAsync(SagaAction.Call call)
+    {
+        DelayDeactivation(call.Step.Step.Timeout + LogTimeout);
+        try
+        {
+            var result = await calls.CallAsync(_driver.State!, call, _stopped);
+            _driver.Answered(call, result);
+            Drive();
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The next activation repeats the call with the same key.
+            _stopped.ThrowIfCancellationRequested();
+        }
+    }
+
+    private void NotifyWatchers()
+    {
+        OnLogSeen();
+        foreach (var watcher in _watchers)
+            watcher.TrySetResult();
+    }
+
+    private void SetTimer(DateTimeOffset? until)
+    {
+        var left = until - Now;
+        _timer?.Dispose();
+        _timer = null;
+        if (_requests == 0 && (_isRetired || (_driver.IsIdle && _unusable is null && (left is null || left > IdleLimit))))
+        {
+            DeactivateOnIdle();
+            return;
+        }
+
+        if (left is not { } pause)
+            return;
+        var due = pause > LongestTimer ? LongestTimer : pause > ShortestTimer ? pause : ShortestTimer;
+        _timer = this.RegisterGrainTimer(
+            static (self, _) => self.TickAsync(), this, new GrainTimerCreationOptions(due, Timeout.InfiniteTimeSpan) { Interleave = true });
+    }
+
+    private Task TickAsync()
+    {
+        Drive();
+        return Task.CompletedTask;
+    }
+}

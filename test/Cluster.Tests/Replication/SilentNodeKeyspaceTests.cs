@@ -1,0 +1,52 @@
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+
+namespace GrainDb.Cluster.Tests.Replication;
+
+/// <summary>Keyspaces come and go without a node that is silent.</summary>
+public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
+{
+    private readonly UnburiedCluster _nodes = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private GrainDbCluster Cluster => _nodes.Cluster;
+
+    public ValueTask DisposeAsync() => _nodes.DisposeAsync();
+
+    [Fact]
+    public async Task Keyspaces_of_both_families_are_deleted()
+    {
+        await _nodes.StartAsync(3);
+        KeyspaceDescriptor[] keyspaces = [new() { Name = "strong", Partitions = 1 }, new() { Name = "eventual", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash }];
+        foreach (var keyspace in keyspaces)
+            await Cluster.Keyspaces(0).CreateAsync(keyspace, Token);
+
+        _nodes.Silence(2);
+
+        foreach (var keyspace in keyspaces)
+            await Cluster.Keyspaces(0).DeleteAsync(keyspace.Name, Token);
+        var view = await Cluster.Service<MetaRequests>(1).RefreshAsync(Token);
+        Assert.All(keyspaces, keyspace => Assert.Null(view.FindKeyspace(keyspace.Name)));
+    }
+
+    /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
+    [Fact]
+    public async Task A_leader_that_was_not_retired_commits_nothing()
+    {
+        await _nodes.StartAsync(4);
+        var range = await WatchedRange.CreateAsync(Cluster, "going");
+        var (leader, outsider) = (range.Order[0], Enumerable.Range(0, 4).Except(range.Order).Single());
+        await range.UntilWrittenAsync(leader, "key", "before");
+        var view = await Cluster.Service<MetaRequests>(outsider).RefreshAsync(Token);
+        _nodes.Network.Cut($"Silo_{leader}", $"Silo_{outsider}", CutKind.BlackHole);
+
+        await Cluster.Service<KeyspaceReplicas>(outsider).RetireAsync(view, view.FindKeyspace("going")!, Token);
+
+        var write = new KeyWrite("key"u8.ToArray(), WriteKind.Put, "after"u8.ToArray(), "", default, null);
+        Assert.NotNull((await Cluster.Keys(leader).WriteAsync("going", write, new WriteOptions(WriteLevel.Quorum, null), TimeSpan.FromSeconds(2), Token)).Failure);
+    }
+}

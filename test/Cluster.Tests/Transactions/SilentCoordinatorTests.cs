@@ -1,0 +1,85 @@
+using GrainDb.Cluster.Tests.Faults;
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Cluster.Tests.Transactions;
+
+/// <summary>Transactions that are called through another node than their own, while a node is silent.</summary>
+public sealed class SilentCoordinatorTests : IAsyncLifetime
+{
+    /// <summary>The silent node has the directory's entries of about a third of them.</summary>
+    private const int Transactions = 20;
+
+    private readonly UnburiedCluster _nodes = new();
+    private TransactionClient _client = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private GrainDbCluster Cluster => _nodes.Cluster;
+
+    public async ValueTask InitializeAsync()
+    {
+        await _nodes.StartAsync(3);
+        _client = await TransactionClient.CreateAsync(Cluster, "silent");
+    }
+
+    public ValueTask DisposeAsync() => _nodes.DisposeAsync();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Transactions_of_a_node_that_answers_commit(bool isKilled)
+    {
+        var transactions = await Task.WhenAll(Enumerable.Range(0, Transactions).Select(_ => _client.BeginAsync(0)));
+
+        _nodes.Silence(2, isKilled);
+
+        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<Grains.Placement.SilentNodes>(1).IsAnySuspected));
+        await Task.WhenAll(transactions.Select(async (transaction, index) =>
+        {
+            await _client.WriteAsync(1, transaction, $"a{index}", "v");
+            await _client.WriteAsync(1, transaction, $"x{index}", "v");
+            Assert.Null((await _client.CommitAsync(1, transaction)).Failure);
+            Assert.Equal("v", await _client.GetAsync(0, $"x{index}"));
+        }));
+    }
+
+    [Fact]
+    public async Task Transactions_of_the_silent_node_are_given_up_for_good()
+    {
+        var (committed, rolledBack, done) = (await _client.BeginAsync(2), await _client.BeginAsync(2), await _client.BeginAsync(2));
+        await _client.WriteAsync(0, committed, "a", "v"); // node 0 knows the way to this one only
+        await _client.WriteAsync(2, rolledBack, "k", "v");
+        await _client.WriteAsync(2, done, "x", "v");
+        var version = (await _client.CommitAsync(2, done)).CommitTimestamp;
+
+        _nodes.Silence(2);
+
+        Assert.Equal(ErrorCode.TransactionExpired, (await _client.CommitAsync(0, committed)).Failure?.Code);
+        Assert.Null(await Cluster.Transactions(0).RollbackAsync(rolledBack, GrainDbCluster.Timeout, Token));
+        Assert.Equal(version, (await _client.CommitAsync(0, done)).CommitTimestamp);
+
+        _nodes.Network.Heal();
+        foreach (var transaction in new[] { committed, rolledBack })
+            Assert.NotNull((await _client.CommitAsync(2, transaction)).Failure);
+        Assert.Equal(["x=v"], await _client.ScanAsync(0, await _client.BeginAsync(0)));
+    }
+
+    [Fact]
+    public async Task Intents_are_orphans_once_their_coordinator_is_silent()
+    {
+        var gate = Cluster.Service<GatedDecisions>(2);
+        gate.KeepsDecisions = true;
+        _ = _client.TransactAsync(2, new TransactRequest { Writes = [_client.Write("a", "v"), _client.Write("x", "v")] });
+        var transaction = await gate.Came.WaitAsync(Hanging.Limit, Token);
+        var coordinators = Cluster.Service<CoordinatorRoutes>(0);
+        Assert.False(await coordinators.IsOrphanAsync(transaction));
+
+        _nodes.Silence(2);
+
+        Assert.True(await coordinators.IsOrphanAsync(transaction));
+        Assert.Empty(await _client.ScanAsync(0, await _client.BeginAsync(0)));
+    }
+}
