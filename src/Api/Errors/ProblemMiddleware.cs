@@ -79,9 +79,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
         {
             // The client has disconnected, so there is no answer. Its write can still commit.
             ErrorLog.RequestAborted(logger, context.Request.Method);
-            if (context.Response.HasStarted)
-                context.Abort(); // the host may have cancelled the request, and a client that still listens must not take a part of the answer for all of it
-            else
+            if (!context.Response.HasStarted)
                 context.Response.StatusCode = StatusCodes.Status499ClientClosedRequest;
             return;
         }

@@ -13,6 +13,9 @@ namespace GrainDb.Grains.Ranges;
 /// <summary>How a node campaigns for the leadership of a range: with what it knows of the range and its keyspace, on the replica that it has.</summary>
 internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRanges local, MetaCache meta, SplitCatalog splits, LiveNodes live, DatabaseTime time)
 {
+    /// <summary>How long after a handover only the heir campaigns, unless a node is asked to.</summary>
+    public static readonly TimeSpan HeirsTurn = TimeSpan.FromMilliseconds(500);
+
     /// <param name="range">The range.</param>
     /// <param name="activation">The activation that the leadership is to end with; null for none.</param>
     public async Task<CampaignResult> RunAsync(RangeId range, IGrainContext? activation)
@@ -56,12 +59,26 @@ internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRa
             return new() { Failure = Failure.NotApplied(ErrorCode.Unavailable, $"range {descriptor.Id} has no majority without region {region}") };
         if (local.Find(descriptor.Id) is null && WhyNotByClock(descriptor, out var right) is { } off)
             return new() { Failure = Failure.NotApplied(ErrorCode.Unavailable, off), SuggestedLeader = right, Descriptor = descriptor };
+        if (activation is not null && await FindHeirAsync(descriptor.Id) is { } heir)
+            return new() { Failure = Failure.NotApplied(ErrorCode.Unavailable, $"range {descriptor.Id} is being handed to node {heir}"), SuggestedLeader = heir, Descriptor = descriptor };
         var (leader, failure, suggested) = await host.LeadAsync(descriptor, partitioning, activation);
 
         // What is damaged here is whole elsewhere: only the last copy's damage is the caller's business.
         if (failure?.Code == ErrorCode.Corruption && descriptor.Replicas.Length > 1)
             failure = Failure.NotApplied(ErrorCode.Unavailable, failure.Detail);
         return new() { Leader = leader, Failure = failure, SuggestedLeader = suggested, Descriptor = descriptor };
+    }
+
+    /// <summary>
+    /// The other node to which the range has just been handed. A call that still knows the old place activates the range's grain at the old leader, which needs no
+    /// message to learn that the lease is free, and would win against the heir.
+    /// </summary>
+    private async Task<string?> FindHeirAsync(RangeId range)
+    {
+        await host.AttemptEndedAsync(range, HeirsTurn); // the handover may be under way
+        return host.FindOpen(range) is { ExpectsLeader: false, Heir: { Length: > 0 } heir } replica && replica.LeaseOverFor < HeirsTurn && heir != node.Name && live.Find(heir) is not null
+            ? heir
+            : null;
     }
 
     /// <param name="descriptor">The range.</param>

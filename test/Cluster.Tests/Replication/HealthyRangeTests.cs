@@ -1,6 +1,8 @@
+using System.Reflection;
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -114,10 +116,34 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         await load.AssertTrueAsync(0);
     }
 
+    [Fact]
+    public async Task A_call_that_reaches_the_old_leader_does_not_take_the_range_from_its_heir()
+    {
+        var range = await WatchedRange.CreateAsync(_cluster, "inherited");
+        var (old, heir) = (range.Order[0], $"Silo_{range.Order[2]}");
+        Engine.Ranges.RangeLeader leader;
+        using (var held = await range.HoldLeaderAsync())
+            leader = held.Leader;
+        var time = _cluster.Service<TimeProvider>(old);
+        var began = time.GetTimestamp();
+        await range.Host(old).HandOverAsync(leader, heir);
+        var result = await _cluster.Service<LeaderCampaign>(old).RunAsync(range.Id, DispatchProxy.Create<IGrainContext, NoActivation>());
+
+        Assert.SkipWhen(time.GetElapsedTime(began) >= LeaderCampaign.HeirsTurn, "the machine stood still for the heir's whole turn");
+        Assert.Equal((null, heir), (result.Leader, result.SuggestedLeader));
+    }
+
     private static async Task<WriteResult> PutAtAllAsync(WatchedRange range, Interfaces.Keys.IKeyValueStore keys) => await keys.WriteAsync(
         range.Keyspace,
         new KeyWrite("all"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", default, null),
         new WriteOptions(WriteLevel.All, null),
         GrainDbCluster.Timeout,
         TestContext.Current.CancellationToken);
+
+#pragma warning disable CA1852 // A dispatch proxy's base must be open: the proxy derives from it.
+    internal class NoActivation : DispatchProxy
+#pragma warning restore CA1852
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => null;
+    }
 }
