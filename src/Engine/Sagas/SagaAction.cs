@@ -41,4 +41,8 @@ public enum SagaCallStatus
 /// <param name="Status">The result.</param>
 /// <param name="Output">The service's output; undefined if there is none.</param>
 /// <param name="Reason">Why the call did not complete; otherwise empty.</param>
-public sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason);
+public sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason)
+{
+    /// <summary>With <see cref="SagaCallStatus.Unknown"/>: the service still processes an earlier call with the same key.</summary>
+    public bool IsInProgress { get; init; }
+}

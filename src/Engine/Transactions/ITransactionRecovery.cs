@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Transactions;
 
 /// <summary>
 /// Finds the outcome of transactions that are prepared in a range, and resolves them in all ranges. A range's leader hands over the transactions that it finds
-/// when it begins to lead, that are older than <see cref="TransactionLimits.PrepareTimeout"/>, or for which another request waits. It repeats this until they
+/// when it begins to lead, that are older than a second, or for which another request waits. It repeats this until they
 /// are resolved. It also hands over its own commits for several ranges if no coordinator has reported that all ranges have them.
 /// </summary>
 public interface ITransactionRecovery

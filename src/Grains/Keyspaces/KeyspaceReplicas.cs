@@ -74,7 +74,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
         await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value))).WaitAsync(cancellationToken);
         var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
         var areEnough = map.Ranges.All(range => snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length);
-        if (retired.Count == calls.Count || !areEnough || !snapshot.AllNodesKnow(NodeRow.AvoidsSilentNodes))
+        if (retired.Count == calls.Count || !areEnough || !snapshot.AvoidsSilentNodes)
             await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
         else if (map.Keyspace.Family == KeyspaceFamily.Strong)
             await Task.WhenAll(retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))).WaitAsync(cancellationToken);

@@ -56,6 +56,7 @@ internal sealed class MetaSnapshot
         Regions = [.. (catalog.Regions ?? []).Union(ranges.Where(range => range.Id == RangeId.Meta).Select(range => RegionOf(range.Replicas[0].Node)).OfType<string>(), StringComparer.Ordinal)];
         WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
         RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
+        AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
     }
 
     private sealed class Rows
@@ -230,6 +231,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether a version may name the API key that wrote it.</summary>
     public bool RecordsWriters { get; }
+
+    /// <summary>Whether all nodes answer the calls by which requests go around a silent node.</summary>
+    public bool AvoidsSilentNodes { get; }
 
     /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
     public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);

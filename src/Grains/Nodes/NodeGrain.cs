@@ -45,7 +45,8 @@ internal sealed class NodeGrain(
     RunningSagas sagas,
     LiveNodes live,
     CatalogFile catalog,
-    MetaCache meta) : Grain, INodeGrain
+    MetaCache meta,
+    TimeProvider time) : Grain, INodeGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
@@ -70,7 +71,8 @@ internal sealed class NodeGrain(
     {
         foreach (var range in ranges)
             host.Freeze(range, Timeout.InfiniteTimeSpan);
-        return Task.CompletedTask;
+        var leaseLeft = ranges.Select(range => -host.FindOpen(range)?.LeaseOverFor).Append(TimeSpan.Zero).Max();
+        return Task.Delay(leaseLeft!.Value, time);
     }
 
     public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction)

@@ -1,4 +1,3 @@
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -12,10 +11,10 @@ namespace GrainDb.Grains.Placement;
 /// Finds the activation of a saga or a transaction without the grain directory, whose part on a silent node answers nothing until that node is declared dead.
 /// It asks the nodes, and puts what it finds into the directory's cache. Orleans looks there first, so the next call goes straight to the activation.
 /// </summary>
-internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, MetaCache meta, IGrainDirectoryCache cache, IClusterMembershipService membership, IGrainFactory grains)
+internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDirectoryCache cache, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>Whether all nodes answer the questions of a search.</summary>
-    public bool IsPossible => meta.Current?.AllNodesKnow(NodeRow.AvoidsSilentNodes) ?? false;
+    /// <summary>How long a call that is on the right way waits before it checks again. A cut between two nodes can last, and many calls wait on purpose.</summary>
+    private static readonly TimeSpan PauseBetweenChecks = TimeSpan.FromSeconds(1);
 
     /// <summary>Orleans makes a cache that nobody else can reach, unless there is one among the services.</summary>
     public static void AddTo(IServiceCollection services)
@@ -38,22 +37,37 @@ internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, MetaCache 
         return await silent.MayHoldUpAsync(probe) || (!probe.IsCompletedSuccessfully && silent.IsAnySuspected); // a killed node refuses at once
     }
 
-    /// <summary>Whether a node of this Orleans cluster has the activation. If so, calls go there from now on.</summary>
+    /// <summary>Waits until a call ends. While a suspected node may hold it up, checks that it went the right way; returns false if not.</summary>
+    public async Task<bool> WatchAsync(Task call, Func<Task<bool>> isOnRightWay)
+    {
+        call.Ignore();
+        while (await silent.MayHoldUpAsync(call))
+        {
+            var checking = isOnRightWay();
+            if (await Task.WhenAny(call, checking) != call && !await checking)
+                return false;
+            await call.WaitAsync(PauseBetweenChecks, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        return true;
+    }
+
+    /// <summary>Whether a node has the activation. If so, calls go there from now on.</summary>
     /// <param name="grain">The grain.</param>
     /// <param name="has">Asks the node of that name, and gives up when its answer is not worth the wait.</param>
     public async Task<bool> FindAsync(GrainId grain, Func<string, INodeGrain, Task<bool>> has)
     {
-        if (await FirstAsync(live.Names().Where(name => !live.IsFar(name)), has) is not { } node || live.FindNear(node) is not { } silo)
+        if (await FirstAsync(has) is not { } node || live.FindNear(node) is not { } silo)
             return false;
         var version = membership.CurrentSnapshot.Version;
         cache.AddOrUpdate(new GrainAddress { GrainId = grain, SiloAddress = silo, MembershipVersion = version }, (int)version.Value);
         return true;
     }
 
-    /// <summary>The first of some nodes that says yes; null if all others said no or did not answer.</summary>
-    public async Task<string?> FirstAsync(IEnumerable<string> nodes, Func<string, INodeGrain, Task<bool>> ask)
+    /// <summary>The first node of this Orleans cluster that says yes; null if all said no or did not answer.</summary>
+    public async Task<string?> FirstAsync(Func<string, INodeGrain, Task<bool>> ask)
     {
-        await foreach (var answer in Task.WhenEach(nodes.Select(AskAsync).ToList()))
+        await foreach (var answer in Task.WhenEach(live.Names().Where(name => !live.IsFar(name)).Select(AskAsync).ToList()))
         {
             if (await answer is { } node)
                 return node;

@@ -8,15 +8,15 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Tells which nodes of this Orleans cluster do not answer, seconds before they are declared dead, so that requests need not wait for them. It may be wrong, and
-/// nothing but time may depend on it. Silence is counted in rounds, not in time: a node that stood still itself does not blame the others.
+/// Tells which nodes of this Orleans cluster do not answer, seconds before they are declared dead, so that requests need not wait for them. It may be wrong, so
+/// no safety rule may depend on it. Silence is counted in rounds, not in time: a node that stood still itself does not blame the others.
 /// </summary>
 internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactory grains, TimeProvider time, ILogger<SilentNodes> logger) : BackgroundLoop
 {
-    /// <summary>Rounds without an answer after which requests go around a node, where that loses nothing.</summary>
+    /// <summary>Rounds without an answer after which requests go around a node, where that ends nothing.</summary>
     private const int RoundsUntilSuspected = 2;
 
-    /// <summary>Rounds without an answer after which requests do without a node. It has lost its leases by then.</summary>
+    /// <summary>Rounds without an answer after which requests do without a node. If it is silent for all, its ranges have new leaders by then.</summary>
     private const int RoundsUntilSilent = 5;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(250);

@@ -32,6 +32,9 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<TaskCompletionSource> _watchers = [];
+
+    // The steps that the last read of the log showed without an outcome, until this activation has called them.
+    private readonly HashSet<string> _foundOpen = [];
     private CancellationToken _stopped;
     private SagaDriver _driver = null!;
     private IGrainTimer? _timer;
@@ -179,13 +182,21 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
     /// <returns>Why that is not known; otherwise null.</returns>
     private async Task<Failure?> CatchUpAsync(TimeSpan timeout)
     {
-        if (!_hasBegun || _driver.State is { End: not null })
+        if (!_hasBegun || _unusable is not null || _driver.State is { End: not null })
             return null;
         var known = _driver.State?.Rows ?? 0;
-        var (failure, rest, _) = await log.ReadRowsAsync(Id, known, int.MaxValue, timeout, _stopped);
-        if (known + rest.Count > (_driver.State?.Rows ?? 0))
-            _driver.Reread();
-        return failure;
+        try
+        {
+            var (failure, rest, _) = await log.ReadRowsAsync(Id, known, int.MaxValue, timeout, _stopped);
+            if (known + rest.Count > (_driver.State?.Rows ?? 0))
+                _driver.Reread();
+            return failure;
+        }
+        catch (InvalidDataException)
+        {
+            _driver.Reread(); // that read reports what is wrong
+            return null;
+        }
     }
 
     /// <summary>Proposes a request to the driver, and waits until it is committed, refused or out of time.</summary>
@@ -304,6 +315,7 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
             {
                 _driver.Loaded(read.Definition, read.Rows);
                 _unusable = null;
+                _foundOpen.UnionWith(_driver.State?.Steps.Where(step => step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing).Select(step => step.Step.Name) ?? []);
                 NotifyWatchers();
                 return;
             }
@@ -341,10 +353,12 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
 
     private async Task CallAsync(SagaAction.Call call)
     {
-        DelayDeactivation(call.Step.Step.Timeout + LogTimeout);
+        var (step, state) = (call.Step.Step, _driver.State!);
+        DelayDeactivation((2 * step.Timeout) + LogTimeout);
         try
         {
-            var result = await calls.CallAsync(_driver.State!, call, _stopped);
+            var result = await (_foundOpen.Contains(step.Name) ? calls.JoinAsync(() => _driver.State ?? state, call, _stopped) : calls.CallAsync(state, call, _stopped));
+            _foundOpen.Remove(step.Name);
             _driver.Answered(call, result);
             Drive();
         }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
@@ -9,6 +10,8 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
 {
     /// <summary>A service may ignore its cancellation token. The saga waits this much longer than the timeout and then abandons the call.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
+
+    private static readonly Backoff JoinPauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
 
     public async Task<SagaCallResult> CallAsync(SagaState state, SagaAction.Call call, CancellationToken stopping)
     {
@@ -24,6 +27,27 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         if (result.Status != SagaCallStatus.Completed)
             activity?.SetStatus(ActivityStatusCode.Error, result.Reason);
         return result;
+    }
+
+    /// <summary>
+    /// Makes a call that another activation may have under way. While the service says so, the call is repeated as the same attempt, for at most the step's
+    /// timeout. Otherwise a slow step would lose all its attempts while it succeeds.
+    /// </summary>
+    /// <param name="state">The saga as it is now.</param>
+    /// <param name="call">The call.</param>
+    /// <param name="stopping">The activation ends.</param>
+    public async Task<SagaCallResult> JoinAsync(Func<SagaState> state, SagaAction.Call call, CancellationToken stopping)
+    {
+        var step = call.Step.Step;
+        var budget = new TimeBudget(time, step.Timeout);
+        for (var asked = 1; ; asked++)
+        {
+            var result = await CallAsync(state(), call, stopping);
+            if (!result.IsInProgress || !await budget.TryPauseAsync(JoinPauses.After(asked), stopping))
+                return result;
+            if (state() is var now && (now.End is not null || now.IsPaused || now.IsBackward != call.IsUndo || now.Find(step.Name).Status != call.Step.Status))
+                return result;
+        }
     }
 
     /// <summary>Settles a step on a person's word, so that later calls of it have no effect.</summary>

@@ -1,34 +1,25 @@
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Calls a saga's grain, or its stand-in while a silent node keeps that grain from answering (docs/adr/0034-around-silent-nodes.md).</summary>
-internal sealed class SagaRoutes(NodeOptions node, SagaHomes homes, GrainSearch search, SilentNodes silent, LiveNodes live, IGrainFactory grains, TimeProvider time)
+internal sealed class SagaRoutes(NodeOptions node, MetaCache meta, SagaHomes homes, GrainSearch search, SilentNodes silent, LiveNodes live, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Sends a call once. Orleans cannot take back a call that waits for the directory, so one without effect finds the way first.</summary>
     /// <exception cref="TimeoutException">The time is up, or the grain that got the call has stopped answering. Another call finds another way.</exception>
     public async Task<SagaAnswer> CallAsync(string id, Func<ISagaGrain, Task<SagaAnswer>> ask, TimeBudget budget, CancellationToken cancellationToken)
     {
         var own = grains.GetGrain<ISagaGrain>(id);
-        if (!search.IsPossible || homes.NodeFor(own.GetGrainId()) is not null)
+        if (meta.Current is not { AvoidsSilentNodes: true } || homes.NodeFor(own.GetGrainId()) is not null)
             return await ask(own).WaitAsync(budget.Left, time, cancellationToken);
 
         var grain = await FindAsync(id, own).WaitAsync(budget.Left, time, cancellationToken);
         var call = ask(grain).WaitAsync(budget.Left, time, cancellationToken);
-        while (await silent.MayHoldUpAsync(call))
-        {
-            var finding = FindAsync(id, own);
-            if (await Task.WhenAny(call, finding) != call && !(await finding).Equals(grain))
-            {
-                call.Ignore();
-                throw new TimeoutException($"the node of saga {id} does not answer");
-            }
-        }
-
-        return await call;
+        return await search.WatchAsync(call, async () => (await FindAsync(id, own)).Equals(grain)) ? await call : throw new TimeoutException($"the node of saga {id} does not answer");
     }
 
     private async Task<ISagaGrain> FindAsync(string id, ISagaGrain own)

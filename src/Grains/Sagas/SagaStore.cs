@@ -205,8 +205,10 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         for (var isFirst = true; ; isFirst = false)
         {
             var answer = await CallAsync(id, ask, budget.Left, cancellationToken);
-            if (!isFirst && answer.Failure is { Code: ErrorCode.RegionUnreachable or ErrorCode.Unavailable or ErrorCode.Overloaded } unserved)
-                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {id} {doubt}; {unserved.Detail}"));
+
+            // An earlier attempt may still arrive. Only a refusal that holds for good holds for that too.
+            if (!isFirst && answer.Failure is { Outcome: Outcome.NotApplied, Code: not (ErrorCode.IdempotencyMismatch or ErrorCode.SagaStateConflict or ErrorCode.SagaPastPivot) } refusal)
+                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {id} {doubt}; {refusal.Detail}"));
             if (answer.Failure is not { Code: ErrorCode.OutcomeUnknown } || !await budget.TryPauseAsync(LostNodePause, cancellationToken))
                 return answer;
         }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Transactions;
@@ -7,7 +8,7 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>Calls the grains of interactive transactions, and finds out when no node that answers is the coordinator of a transaction.</summary>
 internal sealed class CoordinatorRoutes(
-    OpenTransactions open, TransactionRegions regions, GrainSearch search, SilentNodes silent, LiveNodes live, IGrainFactory grains, TimeProvider time)
+    OpenTransactions open, TransactionRegions regions, GrainSearch search, SilentNodes silent, MetaCache meta, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Sends a call once. Orleans cannot take back a call that waits for the directory, so one without effect finds the way first.</summary>
     /// <exception cref="CoordinatorSilentException">The transaction is on a silent node, or nowhere.</exception>
@@ -16,22 +17,15 @@ internal sealed class CoordinatorRoutes(
     {
         var grain = grains.GetGrain<ITransactionGrain>(transaction.ToString());
         var id = grain.GetGrainId();
-        if (!search.IsPossible || regions.NodeFor(id) is not null)
+        if (!MaySearchFor(transaction))
             return await ask(grain).WaitAsync(budget.Left, time, cancellationToken);
 
         var isKnown = search.IsCached(id) || (open.Contains(transaction) && !silent.IsAnySuspected);
         if (!isKnown && !await ProbeAsync().WaitAsync(budget.Left, time, cancellationToken))
             throw new CoordinatorSilentException(transaction);
         var call = ask(grain).WaitAsync(budget.Left, time, cancellationToken);
-        while (await silent.MayHoldUpAsync(call))
-        {
-            var finding = FindAsync();
-            if (await Task.WhenAny(call, finding) != call && !await finding)
-            {
-                call.Ignore();
-                throw new CoordinatorSilentException(transaction);
-            }
-        }
+        if (!await search.WatchAsync(call, FindAsync))
+            throw new CoordinatorSilentException(transaction);
 
         // A killed node refuses at once.
         if (call.Exception?.InnerException is OrleansException && silent.IsAnySuspected && !await FindAsync().WaitAsync(budget.Left, time, cancellationToken))
@@ -44,8 +38,10 @@ internal sealed class CoordinatorRoutes(
         Task<bool> FindAsync() => search.FindAsync(id, Coordinates(transaction));
     }
 
-    /// <summary>Whether no node that answers will decide a transaction: its coordinator is silent, or gone.</summary>
-    public async Task<bool> IsOrphanAsync(TransactionId transaction) => search.IsPossible && await search.FirstAsync(live.Names(), Coordinates(transaction)) is null;
+    /// <summary>Whether no node that answers will decide a transaction: its coordinator is silent, or gone. False for one of another region.</summary>
+    public async Task<bool> IsOrphanAsync(TransactionId transaction) => MaySearchFor(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
+
+    private bool MaySearchFor(TransactionId transaction) => meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorNear(transaction);
 
     private Func<string, INodeGrain, Task<bool>> Coordinates(TransactionId transaction) =>
         (name, node) => silent.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));

@@ -35,8 +35,10 @@ internal sealed class TransactionRecoveries(
             try
             {
                 // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
-                var prepared = regions.IsCoordinatorCutOff(report.Transaction) || await coordinators.IsOrphanAsync(report.Transaction) ? Timestamp.Zero : report.Prepared;
+                var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
                 var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
+                if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
+                    decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, Timestamp.Zero, Patience);
                 if (decision is { } found)
                     TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");
             }

@@ -21,6 +21,9 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
     public string? NodeFor(GrainId grain) =>
         live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region ? live.EntranceTo(region, grain) : null;
 
+    /// <summary>Whether a transaction began in this Orleans cluster.</summary>
+    public bool IsCoordinatorNear(TransactionId id) => !live.HasFarNodes || OriginOf(id) == node.Region;
+
     /// <summary>Whether no node answers of the region that began a transaction.</summary>
     public bool IsCoordinatorCutOff(TransactionId id) => live.UnreachableRegions is { Count: > 0 } unreachable && OriginOf(id) is { } region && unreachable.Contains(region);
 

@@ -62,8 +62,8 @@ internal sealed class TransactionSearch(
     }
 
     /// <summary>
-    /// What became of one whose client uses it, and whose coordinator is lost: an activation answered that it did not begin the transaction. No other one goes
-    /// on with it, so it is given up at once, whatever its age. What stands prepared is being decided, and is waited for.
+    /// What became of one whose client uses it, and whose coordinator is lost: an activation answered that it did not begin the transaction, or only a silent
+    /// node may have it. It is given up at once, whatever its age, and a coordinator that returns cannot commit it. What stands prepared is being decided, and is waited for.
     /// </summary>
     public async Task<TransactionView?> FindLostAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
     {

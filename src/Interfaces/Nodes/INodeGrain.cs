@@ -47,8 +47,11 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("retire-replicas"), ResponseTimeout("00:00:30")]
     Task RetireReplicasAsync(RangeId[] ranges);
 
-    /// <summary>Makes this node's retired replicas of strong ranges take no more records, so that a leader which was not retired commits nothing.</summary>
-    [Alias("freeze-replicas"), ResponseTimeout("00:00:02")]
+    /// <summary>
+    /// Makes this node's retired replicas of strong ranges take no more records and grant no more leases, so that a leader which was not retired serves nothing.
+    /// Returns when the leases that they have granted are over.
+    /// </summary>
+    [Alias("freeze-replicas"), ResponseTimeout("00:00:05")]
     Task FreezeReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
 
     /// <summary>Asks the ranges that this node leads what they know of a transaction. The answer names the ranges that were asked.</summary>

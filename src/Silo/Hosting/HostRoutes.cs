@@ -74,12 +74,19 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
             _requests.Leave();
         }
 
-        if (context.Response is { StatusCode: StatusCodes.Status499ClientClosedRequest, HasStarted: false } && !disconnected.IsCancellationRequested)
+        if (_abandoned.IsCancellationRequested && !disconnected.IsCancellationRequested)
             await AnswerAbandonedAsync(context);
     }
 
+    /// <summary>ASP.NET stops writing a body without an error when a request is cancelled. The client must not take such an answer for a whole one.</summary>
     private static Task AnswerAbandonedAsync(HttpContext context)
     {
+        if (context.Response.HasStarted || context.Response.BodyWriter is { CanGetUnflushedBytes: true, UnflushedBytes: > 0 })
+        {
+            context.Abort();
+            return Task.CompletedTask;
+        }
+
         context.Response.Clear();
         return ProblemMapper.WriteAsync(context, HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)
             ? Failure.NotApplied(ErrorCode.Unavailable, "This node left its cluster during the request. Try again or use another node.")

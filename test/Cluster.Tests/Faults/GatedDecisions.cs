@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -22,6 +23,9 @@ internal sealed class GatedDecisions(ITransactionRanges ranges, IResolutions res
     /// <summary>Completes when a commit stands before a closed gate.</summary>
     public Task<TransactionId> Came => _came.Task;
 
+    /// <summary>What this node has asked anchors to decide.</summary>
+    public ConcurrentQueue<RangeDecide> Asked { get; } = new();
+
     public ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(string keyspace, TimeSpan timeout, CancellationToken cancellationToken) => ranges.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
 
     public ValueTask<ReadResult> ReadAsync(string keyspace, RangeRead request, TimeSpan timeout, CancellationToken cancellationToken) =>
@@ -39,7 +43,11 @@ internal sealed class GatedDecisions(ITransactionRanges ranges, IResolutions res
     public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
         KeepsDecisions && request.Others.Length > 0 ? new(StayAsync<RangeCommitResult>(request.Work.Transaction)) : ranges.CommitAsync(range, request, timeout);
 
-    public ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout) => ranges.DecideAsync(range, request, timeout);
+    public ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
+    {
+        Asked.Enqueue(request);
+        return ranges.DecideAsync(range, request, timeout);
+    }
 
     public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) => ranges.PrepareAsync(range, request, timeout);
 

@@ -22,7 +22,7 @@ internal sealed class UnburiedCluster : IAsyncDisposable
             configure?.Invoke(services);
         });
         await Cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, nodes).All(
-            node => Cluster.Service<MetaCache>(node).Current is { WritesHaveIds: true } view && view.Members.Count() == nodes && view.AllNodesKnow(NodeRow.AvoidsSilentNodes))));
+            node => Cluster.Service<MetaCache>(node).Current is { AvoidsSilentNodes: true })));
     }
 
     /// <summary>A node that is killed refuses calls, and one that is not swallows them.</summary>

@@ -35,7 +35,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 
     /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
     [Fact]
-    public async Task A_leader_that_was_not_retired_commits_nothing()
+    public async Task A_leader_that_was_not_retired_serves_nothing()
     {
         await _nodes.StartAsync(4);
         var range = await WatchedRange.CreateAsync(Cluster, "going");
@@ -46,6 +46,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 
         await Cluster.Service<KeyspaceReplicas>(outsider).RetireAsync(view, view.FindKeyspace("going")!, Token);
 
+        Assert.False(range.Leads(leader));
         var write = new KeyWrite("key"u8.ToArray(), WriteKind.Put, "after"u8.ToArray(), "", default, null);
         Assert.NotNull((await Cluster.Keys(leader).WriteAsync("going", write, new WriteOptions(WriteLevel.Quorum, null), TimeSpan.FromSeconds(2), Token)).Failure);
     }

@@ -72,10 +72,33 @@ public sealed class SilentNodeTests : IAsyncLifetime
         var grains = _nodes.Cluster.Service<IGrainFactory>(1);
         await EachAsync(async index =>
         {
-            Assert.Null((await _client.ActAsync(1, $"busy{index}", SagaCommandKind.Pause)).Failure);
-            var own = await grains.GetGrain<ISagaGrain>($"busy{index}").WaitAsync(0, TimeSpan.Zero, Token).WaitAsync(Hanging.Limit, Token);
-            Assert.True(own.Saga!.Summary.IsPaused); // a stand-in could not have told it
+            // On a busy machine node 0 may be suspected for a moment too, and a stand-in then takes the request.
+            var own = grains.GetGrain<ISagaGrain>($"busy{index}");
+            await _nodes.Cluster.UntilAsync(async () =>
+                (await _client.ActAsync(1, $"busy{index}", SagaCommandKind.Pause)).Failure is null && _nodes.Cluster.Service<GrainSearch>(1).IsCached(own.GetGrainId()));
+            Assert.True((await own.WaitAsync(int.MaxValue, TimeSpan.Zero, Token).WaitAsync(Hanging.Limit, Token)).Saga!.Summary.IsPaused);
         });
+    }
+
+    /// <summary>Node 0 takes the saga's node for silent, which still runs the step. The step has one attempt.</summary>
+    [Fact]
+    public async Task A_cut_between_two_nodes_costs_a_slow_step_no_attempt()
+    {
+        var calls = 0;
+        _service.Scripts["slow"] = (_, cancellation) => Interlocked.Increment(ref calls) == 1 || _slow.Task.IsCompleted
+            ? _slow.Task.WaitAsync(cancellation)
+            : Task.FromResult<SagaCallResult?>(new(SagaCallStatus.Unknown, default, "409") { IsInProgress = true });
+        await _client.DefineAsync("once", """{"steps":[{"name":"slow","service":"recorded","action":"do","compensation":"undo","timeout":"10m","retry":{"forwardAttempts":1}}]}""");
+        Assert.Null((await _client.StartAsync(2, "cut", "once")).Failure);
+        await _nodes.Cluster.UntilAsync(() => Task.FromResult(calls > 0));
+        _nodes.Network.Cut("Silo_0", "Silo_2", CutKind.BlackHole);
+        var ending = _client.EndAsync(0, "cut");
+
+        await _nodes.Cluster.UntilAsync(() => Task.FromResult(calls > 3 || ending.IsCompleted));
+        _nodes.Network.Heal(); // node 0 may need node 2 for the log
+        _slow.SetResult(null);
+
+        Assert.Equal("completed", (await ending).Summary.Status);
     }
 
     /// <summary>The rows are appended behind the grain's back, as by a stand-in whose node dies before it can tell.</summary>

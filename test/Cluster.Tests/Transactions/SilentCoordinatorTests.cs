@@ -1,7 +1,12 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Transactions;
@@ -36,7 +41,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
 
         _nodes.Silence(2, isKilled);
 
-        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<Grains.Placement.SilentNodes>(1).IsAnySuspected));
+        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<SilentNodes>(1).IsAnySuspected));
         await Task.WhenAll(transactions.Select(async (transaction, index) =>
         {
             await _client.WriteAsync(1, transaction, $"a{index}", "v");
@@ -62,24 +67,42 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
         Assert.Equal(version, (await _client.CommitAsync(0, done)).CommitTimestamp);
 
         _nodes.Network.Heal();
+        await Cluster.UntilAsync(async () => (await Cluster.GetAsync(2, _client.Keyspace, "x")).Found);
         foreach (var transaction in new[] { committed, rolledBack })
-            Assert.NotNull((await _client.CommitAsync(2, transaction)).Failure);
+            Assert.Equal(Outcome.NotApplied, (await _client.CommitAsync(2, transaction)).Failure?.Outcome);
         Assert.Equal(["x=v"], await _client.ScanAsync(0, await _client.BeginAsync(0)));
     }
 
     [Fact]
-    public async Task Intents_are_orphans_once_their_coordinator_is_silent()
+    public async Task A_commit_that_is_under_way_is_claimed_by_its_node()
     {
         var gate = Cluster.Service<GatedDecisions>(2);
         gate.KeepsDecisions = true;
         _ = _client.TransactAsync(2, new TransactRequest { Writes = [_client.Write("a", "v"), _client.Write("x", "v")] });
         var transaction = await gate.Came.WaitAsync(Hanging.Limit, Token);
-        var coordinators = Cluster.Service<CoordinatorRoutes>(0);
-        Assert.False(await coordinators.IsOrphanAsync(transaction));
+
+        Assert.True(await Cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>("Silo_2").CoordinatesAsync(transaction));
+    }
+
+    /// <summary>The intent is reported with a timestamp of the future, so it never grows old.</summary>
+    [Fact]
+    public async Task Recovery_aborts_a_young_intent_only_when_its_coordinator_is_silent()
+    {
+        var transaction = new TransactionId(Cluster.Service<HybridLogicalClock>(0).Now(), 1);
+        var anchor = (await Cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(_client.Keyspace)!.Ranges[0].Id;
+        var asked = Cluster.Service<GatedDecisions>(0).Asked;
+        Cluster.Service<RunningCommits>(2).Add(transaction);
+        await ReportUntilAsync(() => asked.Count >= 2);
+        Assert.False(asked.ElementAt(1).Aborts);
 
         _nodes.Silence(2);
 
-        Assert.True(await coordinators.IsOrphanAsync(transaction));
-        Assert.Empty(await _client.ScanAsync(0, await _client.BeginAsync(0)));
+        await ReportUntilAsync(() => asked.Any(request => request.Aborts));
+
+        Task ReportUntilAsync(Func<bool> happened) => Cluster.UntilAsync(() =>
+        {
+            Cluster.Service<RecoveryReports>(0).Recover(transaction, [anchor], TransactionDeadline.Of(transaction), transaction.Began.Add(TimeSpan.FromHours(1)));
+            return Task.FromResult(happened());
+        });
     }
 }

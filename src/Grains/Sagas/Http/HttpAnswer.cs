@@ -23,7 +23,7 @@ internal static class HttpAnswer
             >= 200 and < 300 => Completed(number, body),
             422 => new SagaCallResult(SagaCallStatus.Rejected, default, Reason(number, body)),
             429 or 503 => new SagaCallResult(SagaCallStatus.Transient, default, Reason(number, body)),
-            408 or 409 or >= 500 => new SagaCallResult(SagaCallStatus.Unknown, default, Reason(number, body)),
+            408 or 409 or >= 500 => new SagaCallResult(SagaCallStatus.Unknown, default, Reason(number, body)) { IsInProgress = number == 409 },
             >= 300 and < 400 => Bug($"answered {number}: redirects are not followed"),
             _ => Bug(Reason(number, body)),
         };
