@@ -21,7 +21,11 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     public async Task Keyspaces_of_both_families_are_deleted()
     {
         await _nodes.StartAsync(3);
-        KeyspaceDescriptor[] keyspaces = [new() { Name = "strong", Partitions = 1 }, new() { Name = "eventual", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash }];
+        KeyspaceDescriptor[] keyspaces =
+        [
+            new() { Name = "strong" },
+            new() { Name = "eventual", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash },
+        ];
         foreach (var keyspace in keyspaces)
             await Cluster.Keyspaces(0).CreateAsync(keyspace, Token);
 
