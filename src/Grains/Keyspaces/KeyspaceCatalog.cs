@@ -21,8 +21,8 @@ namespace GrainDb.Grains.Keyspaces;
 /// and the nodes then remove replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on. The stamp of
 /// a request that may be repeated is stored with the first write.
 /// </summary>
-internal sealed class KeyspaceCatalog(
-    NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, SilentNodes silent, RangeCalls calls, HybridLogicalClock clock, TimeProvider time) : IKeyspaceCatalog
+internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, RangeCalls calls, HybridLogicalClock clock, TimeProvider time)
+    : IKeyspaceCatalog
 {
     /// <summary>
     /// How long a change that may have begun is carried on through failures, such as of a node that died and is not declared dead yet. After that its caller is told that it is not finished.
@@ -326,20 +326,28 @@ internal sealed class KeyspaceCatalog(
         return (snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length }, rows);
     }
 
-    /// <summary>Returns false if another node has closed the ranges meanwhile. They then get no leader, so a call that went to a silent node finds no successor.</summary>
+    /// <summary>Returns false if another node has closed the ranges meanwhile. They then get no leader, and this node would wait for one in vain.</summary>
     private async Task<bool> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
     {
-        var closing = CloseRangesAsync(map, cancellationToken);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var closing = CloseRangesAsync(map, ending.Token);
         closing.Ignore();
-        while (await silent.MayHoldUpAsync(closing))
+        try
         {
-            var snapshot = await meta.RefreshAsync(cancellationToken);
-            if (!IsThere(snapshot, map) || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting)
-                return false;
-        }
+            while (await Task.WhenAny(closing, Task.Delay(PauseAfterFailure, time, ending.Token)) != closing)
+            {
+                var snapshot = await meta.RefreshAsync(cancellationToken);
+                if (!IsThere(snapshot, map) || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting)
+                    return false;
+            }
 
-        await closing;
-        return true;
+            await closing;
+            return true;
+        }
+        finally
+        {
+            await ending.CancelAsync();
+        }
     }
 
     private async Task CloseRangesAsync(KeyspaceMap map, CancellationToken cancellationToken)

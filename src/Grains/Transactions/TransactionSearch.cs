@@ -189,6 +189,7 @@ internal sealed class TransactionSearch(
             }
 
             missing.ExceptWith(asked);
+            missing.IntersectWith(RangesOf(meta.Current)); // a range whose keyspace was deleted meanwhile never answers
 
             // A range may have been split before it was asked, and the transaction be committed in the new one.
             if (missing.Count == 0 && all && snapshot is not null)

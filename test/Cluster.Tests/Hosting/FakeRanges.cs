@@ -307,7 +307,10 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
 
     public override ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) => Changes(request, cancellationToken);
 
-    public override Task WakeAsync() => Task.CompletedTask;
+    /// <summary>Completes when it is woken for the first time.</summary>
+    public TaskCompletionSource Woken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public override Task WakeAsync() => Task.FromResult(Woken.TrySetResult());
 
     public override Task TransferLeaderAsync(string node)
     {

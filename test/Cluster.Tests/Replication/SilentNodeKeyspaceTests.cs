@@ -37,6 +37,26 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         Assert.All(keyspaces, keyspace => Assert.Null(view.FindKeyspace(keyspace.Name)));
     }
 
+    /// <summary>The replicas are retired first, as by a node that was faster, so this node's closing cannot succeed.</summary>
+    [Fact]
+    public async Task A_deletion_ends_when_another_node_has_closed_the_ranges()
+    {
+        await _nodes.StartAsync(3);
+        await Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "going" }, Token);
+        var meta = Cluster.Service<MetaRequests>(1);
+        var view = await meta.RefreshAsync(Token);
+        var map = view.FindKeyspace("going")!;
+        await Cluster.Service<KeyspaceReplicas>(1).RetireAsync(view, map, Token);
+        var deleting = Cluster.Keyspaces(0).DeleteAsync("going", Token);
+        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<MetaCache>(0).Current!.FindKeyspace("going")!.IsGoing));
+
+        await Cluster.UntilAsync(async () => await meta.RefreshAsync(Token) is var now
+            && await meta.TryChangeAsync(now, now.Catalog, [MetaChange.Put(map.Keyspace, KeyspaceState.Closed)], Token));
+
+        await deleting;
+        Assert.Null((await meta.RefreshAsync(Token)).FindKeyspace("going"));
+    }
+
     /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
     [Fact]
     public async Task A_leader_that_was_not_retired_serves_nothing()

@@ -31,6 +31,20 @@ public sealed class TransactionSearchTests
         Assert.Equal(TransactionStatus.Aborted, (await FindAsync())!.Status);
     }
 
+    [Fact]
+    public async Task A_range_that_is_deleted_during_the_search_is_not_waited_for()
+    {
+        _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left]);
+        var woken = _ranges.Leader(FakeRanges.Right).Woken.Task;
+        var finding = FindAsync();
+        await woken.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+
+        _ranges.Meta.Rename("narrow");
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal(TransactionStatus.Aborted, (await _ranges.PassTimeAsync(finding, stepMs: 20))!.Status);
+    }
+
     /// <summary>Its ranges cannot tell any more that they never had it: none of them counts as asked, however long one waits.</summary>
     [Fact]
     public async Task One_that_is_forgotten_is_not_waited_for()
