@@ -48,6 +48,8 @@ internal sealed class NodeGrain(
     MetaCache meta,
     TimeProvider time) : Grain, INodeGrain
 {
+    private static readonly TimeSpan LeaseRound = TimeSpan.FromMilliseconds(20);
+
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
             ? Task.CompletedTask
@@ -67,12 +69,14 @@ internal sealed class NodeGrain(
 
     public Task RetireReplicasAsync(RangeId[] ranges) => Task.WhenAll(ranges.Select(range => replicas.HostOf(range).RetireAsync(range)));
 
-    public Task FreezeReplicasAsync(RangeId[] ranges)
+    public async Task FreezeReplicasAsync(RangeId[] ranges)
     {
         foreach (var range in ranges)
             host.Freeze(range, Timeout.InfiniteTimeSpan);
-        var leaseLeft = ranges.Select(range => -host.FindOpen(range)?.LeaseOverFor).Append(TimeSpan.Zero).Max();
-        return Task.Delay(leaseLeft!.Value, time);
+
+        // The release of a retired leader's lease may still be on its way.
+        while (Array.Exists(ranges, range => host.FindOpen(range)?.LeaseOverFor < TimeSpan.Zero))
+            await Task.Delay(LeaseRound, time);
     }
 
     public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction)

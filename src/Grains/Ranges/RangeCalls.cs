@@ -94,7 +94,12 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
             {
                 failure = Translate(exception, isWrite);
                 if (failure.Code == ErrorCode.Internal && exception is not GrainDbException)
+                {
                     ReplicaHostLog.Unexpected(logger, exception);
+                    if (routes.IsLeaving)
+                        return TResult.Failed(failure with { Code = isWrite ? ErrorCode.OutcomeUnknown : ErrorCode.Unavailable, Detail = "this node is stopping" });
+                }
+
                 nobody = exception is PlacementUnavailableException;
             }
 

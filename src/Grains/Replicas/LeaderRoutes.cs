@@ -29,6 +29,9 @@ internal sealed class LeaderRoutes(
     /// <summary>Ranges to which a route is kept.</summary>
     public IEnumerable<RangeId> Known => _routes.Keys;
 
+    /// <summary>Whether this node is stopping, so that its parts may be gone.</summary>
+    public bool IsLeaving => host.IsLeaving;
+
     /// <param name="range">The range.</param>
     /// <param name="descriptor">The range as this node knows it; null if it does not.</param>
     /// <exception cref="GrainDbException">Its leader is silent, and an election is due: try again in a moment.</exception>

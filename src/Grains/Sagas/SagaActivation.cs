@@ -78,10 +78,11 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
 
     public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) => ServeAsync(() => ObeyAsync(command, idempotency, timeout));
 
-    /// <remarks>Returns at once, so that the supervisor does not wait for a log.</remarks>
+    /// <remarks>The supervisor also wakes sagas that are in a slow call. These need not read: their next append finds the rows of others.</remarks>
     public Task WakeAsync()
     {
-        _driver.Reread();
+        if (_driver.IsIdle)
+            _driver.Reread();
         Drive();
         return Task.CompletedTask;
     }

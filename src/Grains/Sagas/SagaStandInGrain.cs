@@ -29,10 +29,10 @@ internal sealed class SagaStandInGrain(
 
     protected override void OnLogSeen() => HandOverAsync().Ignore();
 
-    /// <summary>If the call fails, the supervisor wakes the own grain when the saga is due.</summary>
+    /// <summary>A wait that ends at once makes the own grain look at the log's end. If the call fails, the supervisor wakes that grain when the saga is due.</summary>
     private async Task HandOverAsync()
     {
-        await GrainFactory.GetGrain<ISagaGrain>(Id).WakeAsync();
-        Retire();
+        if ((await GrainFactory.GetGrain<ISagaGrain>(Id).WaitAsync(int.MaxValue, TimeSpan.Zero, CancellationToken.None)).Failure is null)
+            Retire();
     }
 }

@@ -20,7 +20,7 @@ public interface ISagaGrain : IGrainWithStringKey
     [Alias("act")]
     Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout);
 
-    /// <summary>Reads the saga's log again, and continues the saga if it is not running.</summary>
+    /// <summary>Continues the saga if it is not running.</summary>
     [Alias("wake")]
     Task WakeAsync();
 

@@ -87,7 +87,7 @@ public sealed class ComebackTests
         }
 
         Assert.All(kinds, kind => Assert.Contains(kind.All, request => request.Answer.IsDone || request.Answer.Said == "404 key_not_found"));
-        Assert.DoesNotContain(load.Requests, request => request.Answer.Said.StartsWith("500", StringComparison.Ordinal));
+        Assert.DoesNotContain(kinds.SelectMany(kind => kind.All), request => request.Answer.Said.StartsWith("500", StringComparison.Ordinal));
         Promised.Within(LongestWait, Waited(kinds[^1].Slowest), kinds[^1].Slowest.Kind);
     }
 
