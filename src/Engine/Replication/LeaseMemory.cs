@@ -17,8 +17,11 @@ public sealed class LeaseMemory(TimeProvider time, long processStarted)
 
     internal long ProcessStarted => processStarted;
 
+    /// <summary>The last epoch whose leader said that it stopped; null if none did.</summary>
+    internal Epoch? ReleasedEpoch { get; private set; }
+
     /// <summary>Whether a leader said that it stopped: one from before the process began need not be waited for any more.</summary>
-    internal bool IsReleased { get; private set; }
+    internal bool IsReleased => ReleasedEpoch is not null;
 
     /// <summary>The leader that got the last lease; none when it gave it back.</summary>
     internal Candidate Holder { get; private set; } = Candidate.None;
@@ -46,6 +49,6 @@ public sealed class LeaseMemory(TimeProvider time, long processStarted)
         MaxLeaseTimestamp = Timestamp.Later(MaxLeaseTimestamp, leaseTimestamp);
     }
 
-    /// <summary>The leader stopped, and read nothing above <paramref name="lowWater"/>.</summary>
-    internal void Release(Timestamp lowWater) => (Holder, _until, IsReleased, MaxLeaseTimestamp) = (Candidate.None, time.GetTimestamp(), true, lowWater);
+    /// <summary>The leader of <paramref name="epoch"/> stopped, and read nothing above <paramref name="lowWater"/>.</summary>
+    internal void Release(Epoch epoch, Timestamp lowWater) => (Holder, _until, ReleasedEpoch, MaxLeaseTimestamp) = (Candidate.None, time.GetTimestamp(), epoch, lowWater);
 }

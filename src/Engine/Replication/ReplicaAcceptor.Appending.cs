@@ -151,6 +151,10 @@ public sealed partial class ReplicaAcceptor
             return AppendOutcome.UnknownReplica;
         if (epoch < Replica.Promise.PromisedEpoch && !ReplicationFaults.SkipEpochCheck)
             return AppendOutcome.Refused;
+
+        // The release overtook this message. Following it would end the heir's campaign, and grant a lease that nobody gives back.
+        if (epoch == _leases.ReleasedEpoch)
+            return AppendOutcome.Refused;
         if (!Replica.Clock.TryReceive(clock))
             return AppendOutcome.Unable;
         if (epoch >= Replica.Promise.PromisedEpoch)

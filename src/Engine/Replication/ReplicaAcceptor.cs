@@ -167,7 +167,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
             if (notice.Replica != Id || (notice.Epoch != Replica.Promise.PromisedEpoch && !ReplicationFaults.AnyRelease))
                 return;
             (ExpectsLeader, Heir) = (false, notice.Heir);
-            _leases.Release(notice.LowWater);
+            _leases.Release(notice.Epoch, notice.LowWater);
         }
     }
 

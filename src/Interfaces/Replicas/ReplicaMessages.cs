@@ -156,7 +156,7 @@ public enum AppendOutcome : byte
     /// <summary>Everything up to <see cref="AppendAnswer.DurableLsn"/> is durable and equals the leader's log.</summary>
     Accepted,
 
-    /// <summary>The replica has promised a higher epoch, so the sender no longer leads.</summary>
+    /// <summary>The replica has promised a higher epoch, or this one was released, so the sender no longer leads.</summary>
     Refused,
 
     /// <summary>The log ends before <see cref="AppendRequest.PrevLsn"/>. Send from <see cref="AppendAnswer.NextLsn"/>.</summary>

@@ -135,6 +135,9 @@ internal sealed class ReplicaTrio
     /// <summary>Appends that arrived.</summary>
     public int Appends { get; private set; }
 
+    /// <summary>The last append that arrived at each replica.</summary>
+    public Dictionary<Guid, AppendRequest> LastAppends { get; } = [];
+
     /// <summary>Nothing goes from one node to the other any more.</summary>
     public void Cut(string from, string to) => _cut.Add((from, to));
 
@@ -194,6 +197,7 @@ internal sealed class ReplicaTrio
     private AppendAnswer Append(ReplicaAcceptor replica, AppendRequest request)
     {
         Appends++;
+        LastAppends[replica.Id] = request;
         var answer = replica.Append(replica == Replicas.GetValueOrDefault(Older ?? "") ? request with { HasForgotten = false } : request);
         _work.Enqueue(replica.ApplyCommitted);
         return answer;

@@ -209,6 +209,26 @@ public sealed class ReplicatedRangeTests
     }
 
     [Fact]
+    public void AHeartbeatThatTheReleaseOvertookNeitherEndsTheHeirsCampaignNorDelaysIt()
+    {
+        var trio = new ReplicaTrio();
+        var first = Start(trio, "node1");
+        trio.Pass(500);
+        Assert.True(trio.Run(Dispose(first)));
+        var begun = trio.Time.GetUtcNow();
+        trio.Isolate("node2");
+        var campaign = trio.NewLeader("node2").StartAsync();
+
+        foreach (var follower in (ReplicaAcceptor[])[trio.Replicas["node2"], trio.Replicas["node3"]])
+            follower.Append(trio.LastAppends[follower.Id]);
+
+        Assert.All(trio.Replicas.Values, replica => Assert.False(replica.ExpectsLeader));
+        trio.Heal();
+        Assert.Null(trio.Run(campaign));
+        Assert.InRange(trio.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromMilliseconds(300));
+    }
+
+    [Fact]
     public void ACandidateThatCannotCatchUpInTimeNamesWhoHasTheLogAndKeepsWhatItGot()
     {
         var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxAppendBytes = 1024 });
