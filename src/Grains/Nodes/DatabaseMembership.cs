@@ -123,7 +123,9 @@ internal sealed class DatabaseMembership(
     /// Whether the database has only the keyspaces of its first start. A node of a database in use is ready even while a new system keyspace is being created.
     /// </summary>
     private static bool HasOnlyDefaults(MetaSnapshot snapshot) =>
-        snapshot.KeyspaceRows.All(row => row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache);
+        snapshot.KeyspaceRows.All(IsOfFirstStart);
+
+    private static bool IsOfFirstStart(KeyspaceRow row) => row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
 
     private static string? FindMissingKeyspace(MetaSnapshot snapshot) =>
         SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later ? $"keyspace {later.Name} is being created"
@@ -190,7 +192,10 @@ internal sealed class DatabaseMembership(
     private async Task FinishKeyspacesAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
         await backups.CleanUpAsync(snapshot, cancellationToken);
-        foreach (var row in snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring)))
+
+        // A user's keyspace may wait for elections, or for nodes that are down. That must not delay this node's start.
+        var unfinished = snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring));
+        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(IsOfFirstStart))
             await FinishKeyspaceAsync(row, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);

@@ -1,9 +1,12 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Nodes;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Meta;
 
@@ -26,6 +29,23 @@ public sealed class HalfMadeKeyspaceTests
         await BeginDeletingAsync(cluster.Service<MetaRequests>(1));
         await cluster.UntilAsync(async () =>
             (await cluster.Service<MetaRequests>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("half") is null);
+    }
+
+    [Fact]
+    public async Task A_node_that_starts_is_ready_before_it_finishes_one()
+    {
+        var retirements = new Retirements();
+        using var directory = new TestDirectory();
+        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
+            services.AddSingleton<IIncomingGrainCallFilter>(retirements));
+        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "half" }, TestContext.Current.CancellationToken);
+        await BeginDeletingAsync(cluster.Service<MetaRequests>(0));
+        await cluster.StopAsync(0);
+
+        retirements.Succeed = true;
+        await cluster.StartAgainAsync(0);
+
+        Assert.True(await retirements.WasReady.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
     }
 
     /// <summary>The first step of a creation, and no other.</summary>
@@ -57,4 +77,22 @@ public sealed class HalfMadeKeyspaceTests
     }
 
     private static MetaChange RowOf(KeyspaceState state) => MetaChange.Put(MetaRows.KeyspaceKey("half"), new KeyspaceRow(Half, state));
+
+    /// <summary>Fails the last step of a deletion until it may succeed, and then tells whether the node was ready at that step.</summary>
+    private sealed class Retirements : IIncomingGrainCallFilter
+    {
+        public bool Succeed { get; set; }
+
+        public TaskCompletionSource<bool> WasReady { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Invoke(IIncomingGrainCallContext context)
+        {
+            if (context.MethodName != nameof(INodeGrain.RetireReplicasAsync))
+                return context.Invoke();
+            if (!Succeed)
+                throw new TimeoutException();
+            WasReady.TrySetResult(context.TargetContext.ActivationServices.GetRequiredService<DatabaseMembership>().FirstReady.IsCompleted);
+            return context.Invoke();
+        }
+    }
 }
