@@ -65,7 +65,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
 
     /// <summary>
     /// A node that is down leads nothing; when it comes back it learns from the meta range before it leads again. A silent one may lead on, so it is waited for,
-    /// unless the others can deny it every majority.
+    /// unless the others can deny it every majority. One that answers is never left out: its failure ends this attempt.
     /// </summary>
     public async Task RetireAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
@@ -74,7 +74,8 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
         await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value))).WaitAsync(cancellationToken);
         var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
         var areEnough = map.Ranges.All(range => snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length);
-        if (retired.Count == calls.Count || !areEnough || !snapshot.AvoidsSilentNodes)
+        var areOthersSilent = calls.Keys.Except(retired).All(silent.IsSilent);
+        if (retired.Count == calls.Count || !areOthersSilent || !areEnough || !snapshot.AvoidsSilentNodes)
             await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
         else if (map.Keyspace.Family == KeyspaceFamily.Strong)
             await Task.WhenAll(retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))).WaitAsync(cancellationToken);

@@ -3,6 +3,8 @@ using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
@@ -17,8 +19,10 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [Fact]
-    public async Task Keyspaces_of_both_families_are_deleted()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Keyspaces_of_both_families_are_deleted(bool isKilled)
     {
         await _nodes.StartAsync(3);
         KeyspaceDescriptor[] keyspaces =
@@ -29,7 +33,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         foreach (var keyspace in keyspaces)
             await Cluster.Keyspaces(0).CreateAsync(keyspace, Token);
 
-        _nodes.Silence(2);
+        _nodes.Silence(2, isKilled);
 
         foreach (var keyspace in keyspaces)
             await Cluster.Keyspaces(0).DeleteAsync(keyspace.Name, Token);
@@ -57,6 +61,19 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         Assert.Null((await meta.RefreshAsync(Token)).FindKeyspace("going"));
     }
 
+    /// <summary>Otherwise it would go on acknowledging writes at level <c>one</c>.</summary>
+    [Fact]
+    public async Task A_node_that_answers_and_failed_to_retire_its_replicas_is_asked_again()
+    {
+        var retirements = new FirstRetirementFails("Silo_2");
+        await _nodes.StartAsync(3, services => services.AddSingleton<IIncomingGrainCallFilter>(retirements));
+        await Cluster.Keyspaces(0).CreateAsync(new() { Name = "going", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash }, Token);
+
+        await Cluster.Keyspaces(0).DeleteAsync("going", Token);
+
+        Assert.True(retirements.Calls > 1);
+    }
+
     /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
     [Fact]
     public async Task A_leader_that_was_not_retired_serves_nothing()
@@ -73,5 +90,17 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         Assert.False(range.Leads(leader));
         var write = new KeyWrite("key"u8.ToArray(), WriteKind.Put, "after"u8.ToArray(), "", default, null);
         Assert.NotNull((await Cluster.Keys(leader).WriteAsync("going", write, new WriteOptions(WriteLevel.Quorum, null), TimeSpan.FromSeconds(2), Token)).Failure);
+    }
+
+    private sealed class FirstRetirementFails(string node) : IIncomingGrainCallFilter
+    {
+        private int _calls;
+
+        public int Calls => Volatile.Read(ref _calls);
+
+        public Task Invoke(IIncomingGrainCallContext context) =>
+            context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node && Interlocked.Increment(ref _calls) == 1
+                ? throw new TimeoutException()
+                : context.Invoke();
     }
 }
