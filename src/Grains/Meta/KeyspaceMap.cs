@@ -31,6 +31,9 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     /// <summary>Whether it is being deleted.</summary>
     public bool IsGoing => State is KeyspaceState.Deleting or KeyspaceState.Closed;
 
+    /// <summary>Whether its ranges may be led: also while it is being deleted, until they are closed, which takes a leader.</summary>
+    public bool MayBeLed => State is KeyspaceState.Active or KeyspaceState.Restoring or KeyspaceState.Deleting;
+
     public IReadOnlyList<RangeDescriptor> Ranges => _ranges;
 
     public ReadOnlyMemory<byte> RoutingKeyOf(ReadOnlyMemory<byte> key) => RoutingKey.Of(Keyspace.Partitioning, key);

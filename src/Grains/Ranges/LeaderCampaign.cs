@@ -39,9 +39,9 @@ internal sealed class LeaderCampaign(NodeOptions node, ReplicaHost host, LocalRa
         }
     }
 
-    /// <summary>The keyspace of a range that may be led: also one that is being deleted, until its ranges are closed, which takes a leader.</summary>
+    /// <summary>The keyspace of a range that may be led.</summary>
     private static KeyspaceMap? FindLed(MetaSnapshot? snapshot, RangeDescriptor descriptor) =>
-        snapshot?.FindKeyspace(descriptor.Keyspace) is { State: KeyspaceState.Active or KeyspaceState.Restoring or KeyspaceState.Deleting } map ? map : null;
+        snapshot?.FindKeyspace(descriptor.Keyspace) is { MayBeLed: true } map ? map : null;
 
     private async Task<CampaignResult> RunAsync(RangeDescriptor descriptor, IGrainContext? activation)
     {

@@ -224,8 +224,9 @@ internal sealed class TransactionSearch(
             .Where(range => MayTakePart(snapshot, range))
             .Select(range => range.Id)];
 
+    /// <summary>A keyspace that is still being created has served nobody, and a closed one has nothing left to tell. Neither gets a leader that could answer.</summary>
     private static bool MayTakePart(MetaSnapshot snapshot, RangeDescriptor range) =>
-        range.Keyspace != SystemKeyspaces.Meta && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong };
+        range.Keyspace != SystemKeyspaces.Meta && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true };
 
     private async Task<IReadOnlyList<TransactionMemories>> AskNodesAsync(TransactionId transaction, bool fences, TimeSpan timeout, CancellationToken cancellationToken)
     {

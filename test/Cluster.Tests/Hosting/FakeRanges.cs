@@ -49,7 +49,7 @@ internal sealed class FakeRanges
         Grains = grains;
         Silent = new SilentNodes(options, Live, grains, Time, NullLogger<SilentNodes>.Instance);
         var storage = new NodeStorage(options, new StorageOptions(), new NativeFileSystem(), Clock, NullLogger<NodeStorage>.Instance);
-        var host = new ReplicaHost(
+        var host = Host = new ReplicaHost(
             options, storage, local, new ReplicaTransport(grains, Live), new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default, NoTransactionRecovery.Instance, Time, NullLogger<ReplicaHost>.Instance);
         var routes = Routes = new LeaderRoutes(options, local, host, Live, new LeaderSearch(Live, grains, Time), ReplicationOptions.Default, grains, Time);
@@ -83,6 +83,8 @@ internal sealed class FakeRanges
     public RangeCalls Calls { get; }
 
     public LeaderRoutes Routes { get; }
+
+    public ReplicaHost Host { get; }
 
     public IGrainFactory Grains { get; }
 
@@ -372,6 +374,14 @@ internal sealed class FakeMetaLeader : SilentRange
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Left));
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Right));
         _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(new RangeDescriptor(only, "wide", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3")));
+        Interfere();
+    }
+
+    /// <summary>A second keyspace, with one range.</summary>
+    public void AddKeyspace(KeyspaceState state, RangeId only)
+    {
+        _rows[MetaRows.KeyspaceKey("second")] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "second" }, state));
+        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(new RangeDescriptor(only, "second", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3")));
         Interfere();
     }
 

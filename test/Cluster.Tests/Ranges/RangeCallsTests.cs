@@ -82,6 +82,22 @@ public sealed class RangeCallsTests
         Assert.Equal(ErrorCode.OutcomeUnknown, answer!.Code);
     }
 
+    /// <summary>A host that was given up disposes its parts under the requests that still run.</summary>
+    [Theory]
+    [InlineData(false, true, ErrorCode.Internal, Outcome.Unknown)]
+    [InlineData(true, true, ErrorCode.OutcomeUnknown, Outcome.Unknown)]
+    [InlineData(true, false, ErrorCode.Unavailable, Outcome.NotApplied)]
+    public async Task An_unexpected_error_is_internal_unless_the_node_is_stopping(bool isStopping, bool isWrite, ErrorCode code, Outcome outcome)
+    {
+        await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+        _ranges.Host.IsLeaving = isStopping;
+
+        var answer = await _ranges.Calls.RunAsync<Failure?>(
+            _ => throw new InvalidOperationException("a part is gone"), isWrite, waitsForLeader: true, Budget, TestContext.Current.CancellationToken);
+
+        Assert.Equal((code, outcome), (answer!.Code, answer.Outcome));
+    }
+
     private async Task<Failure?> RunAsync(Func<Failure?> attempt)
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);

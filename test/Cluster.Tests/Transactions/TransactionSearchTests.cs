@@ -1,8 +1,10 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Transactions;
@@ -43,6 +45,20 @@ public sealed class TransactionSearchTests
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(TransactionStatus.Aborted, (await _ranges.PassTimeAsync(finding, stepMs: 20))!.Status);
+    }
+
+    /// <summary>A node that dies leaves a keyspace in such a state for seconds. Its range does not answer here.</summary>
+    [Theory]
+    [InlineData(nameof(KeyspaceState.Creating), TransactionStatus.Aborted)]
+    [InlineData(nameof(KeyspaceState.Closed), TransactionStatus.Aborted)]
+    [InlineData(nameof(KeyspaceState.Deleting), TransactionStatus.Unknown)]
+    [InlineData(nameof(KeyspaceState.Active), TransactionStatus.Unknown)]
+    public async Task Only_a_range_that_can_be_led_is_waited_for(string state, TransactionStatus expected)
+    {
+        _ranges.Meta.AddKeyspace(Enum.Parse<KeyspaceState>(state), new RangeId(7));
+        _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left, FakeRanges.Right]);
+
+        Assert.Equal(expected, (await _ranges.PassTimeAsync(FindAsync(), stepMs: 100))!.Status);
     }
 
     /// <summary>Its ranges cannot tell any more that they never had it: none of them counts as asked, however long one waits.</summary>
