@@ -62,7 +62,7 @@ public sealed class TransactionDecisions
         }
     }
 
-    /// <summary>Whether the keyspace is being deleted. The range then prepares nothing, and decides nothing for others.</summary>
+    /// <summary>Whether the keyspace is being deleted. The range then neither prepares nor commits, so it need not be fenced.</summary>
     internal bool IsClosed => State.IsClosed || _ahead.FindResolve(TransactionId.None) is not null;
 
     private TransactionState State => _replica.Transactions;

@@ -173,6 +173,8 @@ internal sealed class TransactionParticipant(
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
             return Committed(TooLate(work, over));
+        if (decisions.IsClosed)
+            return RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
         if (_conflicts.FindHolder(work) is { } holder)
         {
             return holdsElsewhere && !TransactionFaults.AnchorWaits && CheckWaitDie(work, patience) is { } died
@@ -212,6 +214,8 @@ internal sealed class TransactionParticipant(
         var transaction = request.Request;
         if (transaction.Writes.Count > 0 && FindRepeated(request, patience) is { } repeated)
             return repeated;
+        if (decisions.IsClosed)
+            return TransactResult.Failed(KeyspaceIsBeingDeleted);
         if (HasPrepared && _conflicts.FindHolder(
             transaction.Writes.Select(write => write.Write.Key),
             transaction.Checks.Select(check => check.Key).Concat(transaction.Reads.Where(read => !read.IsScan).Select(read => read.Start)),
@@ -319,8 +323,6 @@ internal sealed class TransactionParticipant(
     /// <summary>Returns why this range cannot decide for others now; null if it can. Raises the clock above their prepare timestamps.</summary>
     private Failure? WhyNotDecide(RangeCommit request)
     {
-        if (decisions.IsClosed)
-            return KeyspaceIsBeingDeleted;
         if (State.Unsettled.Count + _ahead.Unsettled >= TransactionMemory.MaxUnsettledPerRange)
         {
             return RangeFailures.TryAgain(

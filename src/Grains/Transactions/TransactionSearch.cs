@@ -224,7 +224,7 @@ internal sealed class TransactionSearch(
             .Where(range => MayTakePart(snapshot, range))
             .Select(range => range.Id)];
 
-    /// <summary>A keyspace that is still being created has served nobody, and a closed one has nothing left to tell. Neither gets a leader that could answer.</summary>
+    /// <summary>A keyspace that is still being created has served nobody, and a closed one commits nothing any more. Neither gets a leader that could answer.</summary>
     private static bool MayTakePart(MetaSnapshot snapshot, RangeDescriptor range) =>
         range.Keyspace != SystemKeyspaces.Meta && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true };
 

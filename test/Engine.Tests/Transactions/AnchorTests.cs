@@ -187,7 +187,7 @@ public sealed class AnchorTests
     }
 
     [Fact]
-    public void A_closed_range_decides_nothing_for_others_and_waits_until_what_it_decided_is_settled()
+    public void A_closed_range_commits_nothing_and_waits_until_what_it_decided_is_settled()
     {
         var (work, commit) = Committed();
         var closing = _rig.Range.Leader.CloseAsync().AsTask();
@@ -205,7 +205,9 @@ public sealed class AnchorTests
             var next = _rig.Work(id, id.Began, RangeRig.Put("b", "1"));
             Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.CommitForOthers(next).Failure));
             Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Prepare(next).Failure));
-            Assert.Null(_rig.Commit(next).Failure);
+            Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Commit(next).Failure));
+            Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Transact(new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("b", "1"), null)] }, id).Failure));
+            Assert.Equal(commit, _rig.CommitForOthers(work).CommitTimestamp);
             _rig.Restart();
         }
     }
