@@ -72,10 +72,10 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
         var ranges = ByNode(snapshot, map);
         var calls = ranges.Where(own => live.Find(own.Key) is not null).ToDictionary(own => own.Key, own => grains.GetGrain<INodeGrain>(own.Key).RetireReplicasAsync([.. own]));
         await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value))).WaitAsync(cancellationToken);
+        await Task.WhenAll(calls.Where(call => !silent.IsSilent(call.Key)).Select(call => call.Value)).WaitAsync(cancellationToken);
         var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
         var areEnough = map.Ranges.All(range => snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length);
-        var areOthersSilent = calls.Keys.Except(retired).All(silent.IsSilent);
-        if (retired.Count == calls.Count || !areOthersSilent || !areEnough || !snapshot.AvoidsSilentNodes)
+        if (retired.Count == calls.Count || !areEnough || !snapshot.AvoidsSilentNodes)
             await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
         else if (map.Keyspace.Family == KeyspaceFamily.Strong)
             await Task.WhenAll(retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))).WaitAsync(cancellationToken);

@@ -11,6 +11,8 @@ namespace GrainDb.Cluster.Tests.Replication;
 /// <summary>Keyspaces come and go without a node that is silent.</summary>
 public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 {
+    private static readonly KeyspaceDescriptor Going = new() { Name = "going", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash };
+
     private readonly UnburiedCluster _nodes = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -67,11 +69,27 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     {
         var retirements = new FirstRetirementFails("Silo_2");
         await _nodes.StartAsync(3, services => services.AddSingleton<IIncomingGrainCallFilter>(retirements));
-        await Cluster.Keyspaces(0).CreateAsync(new() { Name = "going", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash }, Token);
+        await Cluster.Keyspaces(0).CreateAsync(Going, Token);
 
         await Cluster.Keyspaces(0).DeleteAsync("going", Token);
 
         Assert.True(retirements.Calls > 1);
+    }
+
+    [Fact]
+    public async Task The_failure_of_a_node_that_answers_does_not_wait_for_a_silent_one()
+    {
+        await _nodes.StartAsync(3, services => services
+            .AddSingleton<IIncomingGrainCallFilter>(new FirstRetirementFails("Silo_1"))
+            .AddSingleton<IOutgoingGrainCallFilter>(new RetirementNeverEnds("Silo_2")));
+        await Cluster.Keyspaces(0).CreateAsync(Going, Token);
+        var view = await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
+        _nodes.Silence(2);
+
+        var retiring = Cluster.Service<KeyspaceReplicas>(0).RetireAsync(view, view.FindKeyspace("going")!, Token);
+
+        await Task.WhenAny(retiring).WaitAsync(Hanging.Limit, Token);
+        await Assert.ThrowsAsync<TimeoutException>(() => retiring);
     }
 
     /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
@@ -102,5 +120,11 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
             context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node && Interlocked.Increment(ref _calls) == 1
                 ? throw new TimeoutException()
                 : context.Invoke();
+    }
+
+    private sealed class RetirementNeverEnds(string node) : IOutgoingGrainCallFilter
+    {
+        public Task Invoke(IOutgoingGrainCallContext context) =>
+            context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node ? new TaskCompletionSource().Task : context.Invoke();
     }
 }
