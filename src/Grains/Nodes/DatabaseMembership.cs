@@ -195,7 +195,7 @@ internal sealed class DatabaseMembership(
 
         // A user's keyspace may wait for elections, or for nodes that are down. That must not delay this node's start.
         var unfinished = snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring));
-        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(IsOfFirstStart))
+        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(row => row.Keyspace.IsSystem || (row.State == KeyspaceState.Creating && IsOfFirstStart(row))))
             await FinishKeyspaceAsync(row, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);

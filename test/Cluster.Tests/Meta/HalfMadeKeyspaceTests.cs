@@ -26,20 +26,22 @@ public sealed class HalfMadeKeyspaceTests
         await cluster.UntilAsync(async () => (await cluster.Keyspaces(2).GetAsync("half", TestContext.Current.CancellationToken)) is not null);
         Assert.Null((await cluster.PutAsync(1, "half", "k", "v")).Failure);
 
-        await BeginDeletingAsync(cluster.Service<MetaRequests>(1));
+        await BeginDeletingAsync(cluster.Service<MetaRequests>(1), "half");
         await cluster.UntilAsync(async () =>
             (await cluster.Service<MetaRequests>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("half") is null);
     }
 
-    [Fact]
-    public async Task A_node_that_starts_is_ready_before_it_finishes_one()
+    [Theory]
+    [InlineData("half")]
+    [InlineData("default")]
+    public async Task A_node_that_starts_is_ready_before_it_finishes_one(string name)
     {
         var retirements = new Retirements();
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
             services.AddSingleton<IIncomingGrainCallFilter>(retirements));
         await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "half" }, TestContext.Current.CancellationToken);
-        await BeginDeletingAsync(cluster.Service<MetaRequests>(0));
+        await BeginDeletingAsync(cluster.Service<MetaRequests>(0), name);
         await cluster.StopAsync(0);
 
         retirements.Succeed = true;
@@ -59,24 +61,22 @@ public sealed class HalfMadeKeyspaceTests
             if (await meta.TryChangeAsync(
                 snapshot,
                 snapshot.Catalog with { NextRangeId = range.Value + 1 },
-                [RowOf(KeyspaceState.Creating), MetaChange.Put(MetaRows.RangeKey(range), new RangeDescriptor(range, "half", [], null, Generation: 1, replicas))],
+                [MetaChange.Put(Half, KeyspaceState.Creating), MetaChange.Put(MetaRows.RangeKey(range), new RangeDescriptor(range, "half", [], null, Generation: 1, replicas))],
                 TestContext.Current.CancellationToken))
                 return;
         }
     }
 
     /// <summary>The first step of a deletion.</summary>
-    private static async Task BeginDeletingAsync(MetaRequests meta)
+    private static async Task BeginDeletingAsync(MetaRequests meta, string name)
     {
         while (true)
         {
             var snapshot = await meta.RefreshAsync(TestContext.Current.CancellationToken);
-            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [RowOf(KeyspaceState.Deleting)], TestContext.Current.CancellationToken))
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(snapshot.FindKeyspace(name)!.Keyspace, KeyspaceState.Deleting)], TestContext.Current.CancellationToken))
                 return;
         }
     }
-
-    private static MetaChange RowOf(KeyspaceState state) => MetaChange.Put(MetaRows.KeyspaceKey("half"), new KeyspaceRow(Half, state));
 
     /// <summary>Fails the last step of a deletion until it may succeed, and then tells whether the node was ready at that step.</summary>
     private sealed class Retirements : IIncomingGrainCallFilter
