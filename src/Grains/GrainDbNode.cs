@@ -67,6 +67,7 @@ public static class GrainDbNode
         services.AddSingleton<LiveNodes>();
         services.AddPart<SilentNodes>();
         GrainSearch.AddTo(services);
+        services.AddSingleton<DirectoryShares>();
         services.AddSingleton<LocalRanges>();
         services.AddSingleton<CatalogFile>();
         services.AddSingleton<MetaCache>();

@@ -36,6 +36,8 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
 
     public bool IsSuspected(string name) => MissedBy(name) >= RoundsUntilSuspected;
 
+    public bool IsSuspected(SiloAddress silo) => Volatile.Read(ref _missed).GetValueOrDefault(silo) >= RoundsUntilSuspected;
+
     public bool IsSilent(string name) => MissedBy(name) >= RoundsUntilSilent;
 
     /// <summary>Waits until a call ends, or is slow while a node is suspected. Returns true for the latter.</summary>

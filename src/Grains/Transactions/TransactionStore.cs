@@ -21,11 +21,15 @@ internal sealed class TransactionStore(
     TransactionRegions regions,
     CoordinatorRoutes routes,
     SilentNodes silent,
+    DirectoryShares shares,
     MetaCache meta,
     NodeOptions node,
     IGrainFactory grains,
     TimeProvider time) : ITransactionStore
 {
+    /// <summary>Ids that one attempt to begin looks at. Enough even if the nodes that answer have only a thousandth of the directory.</summary>
+    private const int MaxDraws = 4096;
+
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
@@ -45,7 +49,7 @@ internal sealed class TransactionStore(
         {
             while (true)
             {
-                var id = options.Owner is { } owner ? TransactionOwner.Mark(context.NewId(), owner) : context.NewId();
+                var id = DrawId(options.Owner);
                 var beginning = grains.GetGrain<ITransactionGrain>(id.ToString()).BeginAsync(options);
                 if (!await IsHeldUpAsync(beginning, budget, cancellationToken))
                 {
@@ -69,6 +73,19 @@ internal sealed class TransactionStore(
         finally
         {
             slow.ForEach(attempt => DiscardAsync(attempt.Id, attempt.Beginning).Ignore());
+        }
+    }
+
+    /// <summary>A new id, if possible one that no suspected node registers.</summary>
+    private TransactionId DrawId(string? owner)
+    {
+        var began = context.Clock.Now();
+        var registrars = silent.IsAnySuspected ? shares.Owners() : null;
+        for (var draws = 1; ; draws++)
+        {
+            var id = owner is null ? context.NewId(began) : TransactionOwner.Mark(context.NewId(began), owner);
+            if (registrars?.Invoke(grains.GetGrain<ITransactionGrain>(id.ToString()).GetGrainId()) is not { } silo || !silent.IsSuspected(silo) || draws == MaxDraws)
+                return id;
         }
     }
 
