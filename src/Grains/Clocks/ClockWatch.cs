@@ -90,7 +90,7 @@ internal sealed class ClockWatch(
             var began = clocks.GetTimestamp();
             if (live.IsActive(silo.SiloAddress))
             {
-                await CompareAsync();
+                await CompareAsync(stopping);
                 _compared.TrySetResult();
             }
 
@@ -103,10 +103,11 @@ internal sealed class ClockWatch(
         }
     }
 
-    private async Task CompareAsync()
+    private async Task CompareAsync(CancellationToken stopping)
     {
         string[] others = [.. live.Names().Where(name => name != node.Name)];
-        await Task.WhenAll(others.Select(other => AskAsync(other, others))).WaitAsync(AnswerPatience, clocks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(others.Select(other => AskAsync(other, others))).WaitAsync(AnswerPatience, clocks, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        stopping.ThrowIfCancellationRequested();
         ApplyAnswers(others);
     }
 

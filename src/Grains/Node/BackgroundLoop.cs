@@ -19,6 +19,7 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
     protected abstract ILogger Logger { get; }
 
     /// <summary>Runs until the token is cancelled. An <see cref="OperationCanceledException"/> then is a normal end.</summary>
+    /// <remarks>Wait for grain calls with the token. In a silo that was declared dead, a call can take a second to fail, and the comeback waits for this loop.</remarks>
     protected abstract Task RunAsync(CancellationToken stopping);
 
     /// <summary>Called once when the node begins to stop, before the token is cancelled.</summary>

@@ -117,7 +117,7 @@ internal sealed class SagaSupervisor(
                 await Parallel.ForEachAsync(
                     rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
                     new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
-                    async (row, _) => await WakeAsync(row.Id));
+                    async (row, token) => await WakeAsync(row.Id).WaitAsync(token));
                 counts += new Counts(0, 0, await CountOverdueAsync(rows, stopping));
                 if (page.ResumeKey is not { } resume)
                     break;

@@ -34,13 +34,7 @@ internal sealed class TransactionRecoveries(
 
             try
             {
-                // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
-                var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
-                var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
-                if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
-                    decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, Timestamp.Zero, Patience);
-                if (decision is { } found)
-                    TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");
+                await RecoverAsync(report).WaitAsync(stopping);
             }
             catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
@@ -51,6 +45,17 @@ internal sealed class TransactionRecoveries(
                 reports.Done(report);
             }
         }
+    }
+
+    private async Task RecoverAsync(RecoveryReports.Report report)
+    {
+        // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
+        var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
+        var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
+        if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
+            decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, Timestamp.Zero, Patience);
+        if (decision is { } found)
+            TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");
     }
 
     /// <summary>Ends with the confirmations, which may take as long as a participant is away; the queue of resolutions bounds how many wait. Never fails.</summary>
