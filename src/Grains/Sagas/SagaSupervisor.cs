@@ -19,7 +19,8 @@ namespace GrainDb.Grains.Sagas;
 /// saga has exactly one supervising node, without another election or more state. Waking a running saga is harmless.
 /// </summary>
 internal sealed class SagaSupervisor(
-    NodeOptions node, SagaHomes homes, LocalRanges local, LiveNodes live, SagaDefinitions definitions, IGrainFactory grains, DatabaseTime time, ILogger<SagaSupervisor> logger) : BackgroundLoop
+    NodeOptions node, SagaHomes homes, LocalRanges local, ReplicaHost host, LiveNodes live, SagaDefinitions definitions, IGrainFactory grains, DatabaseTime time,
+    ILogger<SagaSupervisor> logger) : BackgroundLoop
 {
     /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -89,10 +90,12 @@ internal sealed class SagaSupervisor(
         (_counts, _lastNodes, _lastRanges) = (counts, nodes, led);
     }
 
-    /// <summary>After a failover or the restart of a region, no request may come that makes a node lead the range. So its first live voter asks for that.</summary>
+    /// <summary>After a restart of all its nodes or a failover, no request may come that makes a node lead the range. So its first live voter asks for that.</summary>
     private void WakeRange(RangeDescriptor range)
     {
-        if (live.HasFarNodes && range.Nodes.FirstOrDefault(name => live.Find(name) is not null) == node.Name && live.FindCutOff(range) is null)
+        if (host.FindOpen(range.Id) is { ExpectsLeader: true })
+            return; // it has a leader, or the replicas elect the next one by themselves
+        if (range.Nodes.FirstOrDefault(name => live.Find(name) is not null) == node.Name && live.FindCutOff(range) is null)
             grains.GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync().Ignore();
     }
 

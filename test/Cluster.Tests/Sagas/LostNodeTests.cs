@@ -120,8 +120,8 @@ public sealed class LostNodeTests : IAsyncLifetime
         for (var node = 0; node < 3; node++)
             await _cluster.StartAgainAsync(node);
 
-        await _cluster.UntilAsync(async () =>
-            (await _cluster.Sagas(1).FindAsync("slept", SagaClient.Wait, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)).Saga is { Summary.Status: "completed" });
+        await _cluster.UntilAsync(() => Task.FromResult(_service.HasEffect("slept", "last"))); // a request for the saga would wake it
+        Assert.Equal("completed", (await _client.EndAsync(1, "slept")).Summary.Status);
     }
 
     private async Task StartUntilItIsAsync(int node, string id) =>
