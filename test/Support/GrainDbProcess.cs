@@ -9,17 +9,12 @@ namespace GrainDb.Support;
 /// <summary>The real binary in a process of its own. Killed at the end of the test if it still runs.</summary>
 public sealed partial class GrainDbProcess : IAsyncDisposable
 {
-    private static readonly string Binary = Environment.GetEnvironmentVariable("GRAINDB_PROGRAM") is { Length: > 0 } chosen
-        ? chosen
-        : Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb");
-
     private readonly Process _process;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
 
-    private GrainDbProcess(string workingDirectory, IReadOnlyDictionary<string, string>? environment, IEnumerable<string> arguments, params IReadOnlyList<string> launcher)
+    private GrainDbProcess(string workingDirectory, IReadOnlyDictionary<string, string>? environment, IReadOnlyList<string> command)
     {
-        string[] command = [.. launcher, Binary, .. arguments];
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
             UseShellExecute = false,
@@ -38,21 +33,26 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
+    /// <summary>The program under test.</summary>
+    public static string Binary { get; } = Environment.GetEnvironmentVariable("GRAINDB_PROGRAM") is { Length: > 0 } chosen
+        ? chosen
+        : Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb");
+
     public string Output => Read(_output);
 
     public string Errors => Read(_errors);
 
     public bool HasExited => _process.HasExited;
 
-    public static GrainDbProcess Start(string workingDirectory, params string[] arguments) => new(workingDirectory, null, arguments);
+    public static GrainDbProcess Start(string workingDirectory, params string[] arguments) => new(workingDirectory, null, [Binary, .. arguments]);
 
     public static GrainDbProcess Start(string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
-        new(workingDirectory, environment, arguments);
+        new(workingDirectory, environment, [Binary, .. arguments]);
 
-    /// <summary>Starts it by way of a command that replaces itself by it, such as <c>ip netns exec</c>.</summary>
+    /// <summary>Starts it by a command that ends with the program's path. What stands before must replace itself by the program, as <c>ip netns exec</c> does.</summary>
     public static GrainDbProcess StartThrough(
-        IReadOnlyList<string> launcher, string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
-        new(workingDirectory, environment, arguments, launcher);
+        IReadOnlyList<string> command, string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
+        new(workingDirectory, environment, [.. command, .. arguments]);
 
     /// <summary>Waits for the end of the process and of its output.</summary>
     public async Task<int> ExitAsync(CancellationToken cancellationToken)

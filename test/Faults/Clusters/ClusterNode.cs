@@ -55,6 +55,9 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>Settings that are no command line options, given to its processes from the next start on.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();
 
+    /// <summary>The <c>graindb</c> that its next start runs.</summary>
+    public string Program { get; set; } = GrainDbProcess.Binary;
+
     public bool IsRunning => _process is { HasExited: false };
 
     /// <summary>Standard error of all its processes so far.</summary>
@@ -78,7 +81,8 @@ internal sealed class ClusterNode : IAsyncDisposable
         Directory.CreateDirectory(DataRoot);
         if (_process is not null)
             _earlierLogs.Add(_process.Errors);
-        _process = GrainDbProcess.StartThrough(_network.LauncherOf(Number), _workingDirectory, Environment, Region is null ? _arguments : [.. _arguments, "--region", Region]);
+        _process = GrainDbProcess.StartThrough(
+            [.. _network.LauncherOf(Number), Program], _workingDirectory, Environment, Region is null ? _arguments : [.. _arguments, "--region", Region]);
     }
 
     public Task ReadyAsync(CancellationToken cancellationToken) => Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);

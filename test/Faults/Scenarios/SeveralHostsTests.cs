@@ -78,7 +78,8 @@ public sealed class SeveralHostsTests : IDisposable
         {
             string[] own = node == "a" ? ["--data", "data"] : ["--data", $"disk-{node}", "--join", network.AddressOf(first), .. toJoin];
             _processes.Add(GrainDbProcess.StartThrough(
-                network.LauncherOf(host), _directory.Path, new Dictionary<string, string>(), ["--node", node, "--advertise", network.AddressOf(host), .. own]));
+                [.. network.LauncherOf(host), GrainDbProcess.Binary], _directory.Path, new Dictionary<string, string>(),
+                ["--node", node, "--advertise", network.AddressOf(host), .. own]));
         }
 
         await UntilAsync(() => Task.FromResult(_processes.TrueForAll(process => process.Output.StartsWith("graindb ready", StringComparison.Ordinal))));

@@ -4,30 +4,50 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>SIGTERM under load: a rolling restart.</summary>
+/// <summary>SIGTERM under load: a rolling restart, and a rolling upgrade.</summary>
 public sealed class StoppedNodesTests
 {
     /// <summary>What an operator is promised.</summary>
     private static readonly TimeSpan GoneWithin = TimeSpan.FromSeconds(15);
 
+    private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
+
     [Fact]
     public async Task Nodes_restarted_one_after_the_other_fail_no_request()
     {
-        var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Patience = ClientPatience.Unhurried }, new LoopbackNetwork(), null, cancellationToken);
+        await using var run = await FaultRun.StartAsync(Unhurried, new LoopbackNetwork(), null, TestContext.Current.CancellationToken);
         foreach (var round in run.Rounds(Effort.Of(1, 3)))
+            await RestartAsync(run, run.Cluster.Nodes[round % FaultRun.Nodes]);
+
+        await run.FinishWithoutFailedRequestAsync();
+    }
+
+    [Fact]
+    public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
+    {
+        var release = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
+        Assert.SkipWhen(string.IsNullOrEmpty(release), "only if GRAINDB_FAULTS_RELEASE names the graindb of the last release");
+        await using var run = await FaultRun.StartAsync(Unhurried, new LoopbackNetwork(), node => node.Program = release, TestContext.Current.CancellationToken);
+        foreach (var node in run.Cluster.Nodes)
         {
-            var node = run.Cluster.Nodes[round % FaultRun.Nodes];
-            var since = run.History.Now;
-            var (exitCode, took) = await node.StopAsync(cancellationToken);
-            Report.Say($"{node.Name} stopped in {took.TotalMilliseconds:0} ms");
-            Assert.Equal(0, exitCode);
-            Promised.Within(GoneWithin + run.StalledSince(since), took, $"stopping {node.Name}");
-            node.Start();
-            await node.ReadyAsync(cancellationToken);
-            await run.WholeAgainAsync($"{node.Name} restarted");
+            node.Program = GrainDbProcess.Binary;
+            await RestartAsync(run, node);
+            await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
         }
 
         await run.FinishWithoutFailedRequestAsync();
+    }
+
+    private static async Task RestartAsync(FaultRun run, ClusterNode node)
+    {
+        var cancellationToken = TestContext.Current.CancellationToken;
+        var since = run.History.Now;
+        var (exitCode, took) = await node.StopAsync(cancellationToken);
+        Report.Say($"{node.Name} stopped in {took.TotalMilliseconds:0} ms");
+        Assert.Equal(0, exitCode);
+        Promised.Within(GoneWithin + run.StalledSince(since), took, $"stopping {node.Name}");
+        node.Start();
+        await node.ReadyAsync(cancellationToken);
+        await run.WholeAgainAsync($"{node.Name} restarted");
     }
 }
