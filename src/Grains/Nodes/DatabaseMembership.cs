@@ -72,7 +72,7 @@ internal sealed class DatabaseMembership(
             }
             catch (Exception exception)
             {
-                notReady = await cutOff.GoesOnAsync() ? null
+                notReady = await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
                     : exception is GrainDbException ? exception.Message
                     : $"the meta range does not answer: {exception.Message}";
             }
@@ -126,6 +126,8 @@ internal sealed class DatabaseMembership(
         snapshot.KeyspaceRows.All(IsOfFirstStart);
 
     private static bool IsOfFirstStart(KeyspaceRow row) => row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
+
+    private static bool IsNeededToBeReady(KeyspaceRow row) => row.State == KeyspaceState.Creating ? IsOfFirstStart(row) : row.Keyspace.IsSystem;
 
     private static string? FindMissingKeyspace(MetaSnapshot snapshot) =>
         SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later ? $"keyspace {later.Name} is being created"
@@ -195,7 +197,7 @@ internal sealed class DatabaseMembership(
 
         // A user's keyspace may wait for elections, or for nodes that are down. That must not delay this node's start.
         var unfinished = snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring));
-        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(row => row.Keyspace.IsSystem || (row.State == KeyspaceState.Creating && IsOfFirstStart(row))))
+        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(IsNeededToBeReady))
             await FinishKeyspaceAsync(row, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);

@@ -35,7 +35,7 @@ public sealed class Handoff(HintStore store, IEventualTransport transport, Func<
             // A message has one partition and one epoch.
             var first = hints[0].Hint;
             List<StoredHint> together = [.. hints.TakeWhile(hint => hint.Hint.Partition == first.Partition && hint.Hint.Epoch == first.Epoch)];
-            var outcome = await DeliverAsync(first, together);
+            var outcome = await DeliverAsync(first, together).WaitAsync(cancellationToken);
             if (outcome is not (EventualOutcome.Done or EventualOutcome.OldEpoch) || !await store.ReleaseAsync([.. together.Select(hint => hint.Lsn)]))
                 return new(delivered, voided, IsComplete: false);
             delivered += outcome == EventualOutcome.Done ? together.Count : 0;
