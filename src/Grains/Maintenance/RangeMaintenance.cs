@@ -1,7 +1,9 @@
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Maintenance;
@@ -14,6 +16,7 @@ internal sealed class RangeMaintenance(
     ReplicaHost host,
     NodeReplicas replicas,
     WideRanges wide,
+    MetaCache meta,
     GarbageCollection garbage,
     StorageOptions options,
     TimeProvider time,
@@ -69,19 +72,22 @@ internal sealed class RangeMaintenance(
         {
             if (idle < options.UnloadIdleAfter && (inMemory <= options.MemoryBudgetBytes || idle < LeastIdle))
                 return;
-            if (wide.StaysLoaded(range))
+            if (wide.StaysLoaded(range) || HasSagas(range))
                 continue;
             inMemory -= bytes;
             await replicas.HostOf(range).UnloadAsync(range, stopping);
         }
     }
+
+    /// <summary>Such a range needs a leader at all times, who wakes its sagas. It would be loaded again at once.</summary>
+    private bool HasSagas(RangeId range) => meta.Find(range) is { } descriptor && SystemKeyspaces.HasSagas(descriptor.Keyspace);
 }
 
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>
 internal static partial class RangeMaintenanceLog
 {
     [LoggerMessage(1100, LogLevel.Error, "range {Range}: garbage collection failed")]
-    public static partial void CollectionFailed(ILogger logger, Exception exception, Interfaces.Ranges.RangeId range);
+    public static partial void CollectionFailed(ILogger logger, Exception exception, RangeId range);
 
     [LoggerMessage(1101, LogLevel.Error, "a round of maintenance failed; the next round continues")]
     public static partial void RoundFailed(ILogger logger, Exception exception);

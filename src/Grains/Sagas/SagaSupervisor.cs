@@ -95,7 +95,8 @@ internal sealed class SagaSupervisor(
     {
         if (host.FindOpen(range.Id) is { ExpectsLeader: true })
             return; // it has a leader, or the replicas elect the next one by themselves
-        if (range.Nodes.FirstOrDefault(name => live.Find(name) is not null) == node.Name && live.FindCutOff(range) is null)
+        var up = range.Nodes.Where(name => live.Find(name) is not null).ToList();
+        if (up.Count * 2 > range.Replicas.Length && up[0] == node.Name && !host.IsLeaving && live.FindCutOff(range) is null)
             grains.GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync().Ignore();
     }
 

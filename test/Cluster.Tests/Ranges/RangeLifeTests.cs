@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
@@ -30,6 +31,25 @@ public sealed class RangeLifeTests
         var read = await cluster.GetAsync(0, "default", "k");
         Assert.Equal(written.Version, read.Version);
         Assert.Equal("v", Encoding.UTF8.GetString(read.Value.Span));
+    }
+
+    [Fact]
+    public async Task The_ranges_of_sagas_stay_in_memory()
+    {
+        using var directory = new TestDirectory();
+        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], Impatient);
+        var ranges = cluster.Service<MetaCache>(0).Current!.FindKeyspace(SystemKeyspaces.Sagas)!.Ranges;
+        RangeLeader?[] Leaders() => [.. ranges.Select(range => cluster.Service<LocalRanges>(0).Find(range.Id))];
+        RangeLeader?[] leaders = [];
+        await cluster.UntilAsync(() => Task.FromResult(!(leaders = Leaders()).Contains(null)));
+
+        for (var i = 0; i < 3; i++) // long enough for a range that is used every two seconds to be idle
+        {
+            await cluster.PutAsync(0, "default", "k", "v");
+            await cluster.UntilAsync(async () => (await StatusAsync(cluster, "default")).Replicas.Single().State == ReplicaState.Idle);
+        }
+
+        Assert.Equal(leaders, Leaders());
     }
 
     [Fact]
