@@ -174,7 +174,7 @@ internal sealed class TransactionParticipant(
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
             return Committed(TooLate(work, over));
         if (decisions.IsClosed)
-            return RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
+            return _conflicts.FindOwn(work) is { } before ? new RangeCommitResult { CommitTimestamp = before } : RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
         if (_conflicts.FindHolder(work) is { } holder)
         {
             return holdsElsewhere && !TransactionFaults.AnchorWaits && CheckWaitDie(work, patience) is { } died

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Records;
 ///                      0: aborted
 ///                      1: aborted before this range had prepared it
 ///                      2: settled: every other participant has applied the commit that this range decided
-///                      3, with transaction 0: closed: this range prepares nothing more and decides nothing for other ranges
+///                      3, with transaction 0: closed: this range prepares and commits nothing more
 /// </code>
 /// </summary>
 internal static class ResolveCodec

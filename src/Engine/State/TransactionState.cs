@@ -37,7 +37,7 @@ internal sealed class TransactionState
     /// <summary>Those commits that other participants have not all confirmed yet.</summary>
     public UnsettledCommits Unsettled { get; } = new();
 
-    /// <summary>Whether the keyspace is being deleted. The range then prepares nothing, and decides nothing for others.</summary>
+    /// <summary>Whether the keyspace is being deleted. The range then neither prepares nor commits.</summary>
     public bool IsClosed { get; set; }
 
     /// <summary>Results by idempotency key.</summary>

@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Keyspaces;
 /// Keyspaces as rows of the meta range. Creating one: (1) one conditional write adds the keyspace, marked as being created, with
 /// its range descriptors and the ids of their replicas; (2) the nodes make their empty replicas, those that are up and enough for every range to serve; (3) a
 /// second conditional write shows the keyspace. A node that was down finds later that its replicas are missing, and they are replaced as after the loss of a
-/// disk. Deleting: (1) a conditional write hides it; (2) its ranges are closed: they decide transactions for other ranges no more, and what they decided is
+/// disk. Deleting: (1) a conditional write hides it; (2) its ranges are closed: they commit no more transactions, and what they decided is
 /// carried out there, so that a range that is gone had nothing left to tell but aborts; a second write says so; (3) every node ends its leaders and never lets
 /// these ranges lead again, so that nothing can be acknowledged by a range that is about to go, whoever still routes to it; (4) a third write removes the rows,
 /// and the nodes then remove replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on. The stamp of

@@ -66,7 +66,7 @@ public interface IKeyRange
     ValueTask<Failure?> ResolveAsync(Resolution[] resolutions);
 
     /// <summary>
-    /// Closes the range before its keyspace is deleted. From then on it neither prepares transactions nor decides them for other ranges. It
+    /// Closes the range before its keyspace is deleted. From then on it neither prepares nor commits transactions. It
     /// waits for some seconds until other ranges have carried out its earlier decisions. Durable, idempotent, and final.
     /// </summary>
     /// <returns>Why the range cannot be deleted yet; null when it can.</returns>

@@ -158,7 +158,7 @@ public readonly record struct Resolution([property: Id(0)] TransactionId Transac
     /// </summary>
     public static readonly Timestamp Settled = new(2);
 
-    /// <summary>Closes the range, because its keyspace is being deleted: it prepares no more transactions, and decides none for other ranges.</summary>
+    /// <summary>Closes the range, because its keyspace is being deleted: it prepares and commits no more transactions.</summary>
     public static readonly Resolution Closed = new(TransactionId.None, new Timestamp(3));
 
     /// <summary>Whether this is <see cref="Fence"/> instead of a decision.</summary>
