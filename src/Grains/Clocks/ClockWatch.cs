@@ -106,8 +106,13 @@ internal sealed class ClockWatch(
     private async Task CompareAsync(CancellationToken stopping)
     {
         string[] others = [.. live.Names().Where(name => name != node.Name)];
+        var (asked, wall) = (clocks.GetTimestamp(), clocks.GetUtcNow());
         await Task.WhenAll(others.Select(other => AskAsync(other, others))).WaitAsync(AnswerPatience, clocks, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stopping.ThrowIfCancellationRequested();
+
+        // If this clock was set meanwhile, the others may have been too, after they answered. The jump brings the next round forward.
+        if (time.IsSettled && (clocks.GetUtcNow() - wall - clocks.GetElapsedTime(asked)).Duration() > HybridLogicalClock.DefaultMaxOffset)
+            return;
         ApplyAnswers(others);
     }
 
