@@ -143,11 +143,12 @@ internal sealed class FaultRun : IAsyncDisposable
     }
 
     /// <summary>The same, and no request failed. A refused connection is no request: the client asks the next node, as a load balancer does.</summary>
-    public async Task FinishWithoutFailedRequestAsync()
+    public async Task FinishWithoutFailedRequestAsync(Func<Operation, bool>? isExcused = null)
     {
         await Workload.StopAsync();
         var failed = History.Operations
-            .Where(operation => operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown && operation.Answer != KeyClient.NotConnected).ToList();
+            .Where(operation => operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown && operation.Answer != KeyClient.NotConnected)
+            .Where(operation => isExcused?.Invoke(operation) != true).ToList();
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests:\n{string.Join('\n', failed.Take(20))}");
         await FinishAsync();
     }

@@ -28,17 +28,21 @@ public sealed class StoppedNodesTests
         var release = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
         Assert.SkipWhen(string.IsNullOrEmpty(release), "only if GRAINDB_FAULTS_RELEASE names the graindb of the last release");
         await using var run = await FaultRun.StartAsync(Unhurried, new LoopbackNetwork(), node => node.Program = release, TestContext.Current.CancellationToken);
+        var stops = new Dictionary<string, (TimeSpan From, TimeSpan To)>();
         foreach (var node in run.Cluster.Nodes)
         {
             node.Program = GrainDbProcess.Binary;
-            await RestartAsync(run, node);
+            stops[node.Name] = await RestartAsync(run, node);
             await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
         }
 
-        await run.FinishWithoutFailedRequestAsync();
+        // When a node of 1969709 stops, it can close a connection on which a request is just arriving.
+        await run.FinishWithoutFailedRequestAsync(operation =>
+            operation.Answer.StartsWith("broken", StringComparison.Ordinal) && operation.Returned >= stops[operation.Node].From && operation.Invoked <= stops[operation.Node].To);
     }
 
-    private static async Task RestartAsync(FaultRun run, ClusterNode node)
+    /// <returns>When the old process was told to stop, and when it had ended.</returns>
+    private static async Task<(TimeSpan From, TimeSpan To)> RestartAsync(FaultRun run, ClusterNode node)
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var since = run.History.Now;
@@ -49,5 +53,6 @@ public sealed class StoppedNodesTests
         node.Start();
         await node.ReadyAsync(cancellationToken);
         await run.WholeAgainAsync($"{node.Name} restarted");
+        return (since, since + took);
     }
 }
