@@ -58,8 +58,6 @@ public static class HttpHosting
                 scalar.AddPreferredSecuritySchemes(DocumentTransformer.SecurityScheme);
         }).Needs(Permission.Manual);
         application.MapOrleansDashboard("/dashboard").ExcludeFromDescription().Needs(Permission.Operator with { IsPage = true });
-        if (options.RequiresKeys)
-            application.RequirePermissions();
     }
 
     private static ApiOptions ApiOptionsOf(ServerOptions options, HttpConnections connections, Func<bool>? hasRegions) => new()

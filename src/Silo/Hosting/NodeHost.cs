@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Links;
@@ -31,13 +32,28 @@ internal static class NodeHost
             builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
         else
             builder.Services.AddSingleton(metrics);
-        var routes = new HostRoutes(front.ServeAsync, front.StopAsync);
+        var compiling = Task.CompletedTask;
+        var routes = new HostRoutes(ServeAsync, front.StopAsync);
         builder.Services.AddSingleton(routes).AddSingleton<IServer>(routes);
         builder.AddHttpRoutes(options, front.Connections, hasRegions: () => plan.Regions?.Nodes.Count > 0);
         var application = builder.Build();
         routes.Enter(application);
         application.MapHttp(options);
+        compiling = CompileAsync(application);
         return application;
+
+        async Task CompileAsync(WebApplication mapped)
+        {
+            await CompiledRoutes.CompileAsync(mapped);
+            if (options.RequiresKeys)
+                mapped.RequirePermissions();
+        }
+
+        async Task ServeAsync(HostRoutes started)
+        {
+            await compiling;
+            await front.ServeAsync(started);
+        }
     }
 
     public static IHost Build(NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
@@ -72,6 +88,6 @@ internal static class NodeHost
             .AddGrainDbNode(plan.Node, StorageFor(plan, options)));
         if (plan.Regions is { } regions)
             builder.Services.AddRegionLinks(regions);
-        builder.Services.ShareDashboardAssets();
+        builder.Services.ShareServices();
     }
 }
