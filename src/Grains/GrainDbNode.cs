@@ -80,6 +80,7 @@ public static class GrainDbNode
         services.AddSingleton<LeaderCampaign>();
         services.AddSingleton<LeaderHandover>();
         services.AddSingleton<FailedHeirs>();
+        services.AddSingleton<ReturnedNodes>();
         services.AddSingleton<SplitCatalog>();
         services.AddSingleton<RangeSplits>();
         services.AddPart<SplitFilling>();

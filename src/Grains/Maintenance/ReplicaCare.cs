@@ -28,6 +28,7 @@ internal sealed class ReplicaCare(
     LocalRanges local,
     LeaderHandover handover,
     FailedHeirs failedHeirs,
+    ReturnedNodes returned,
     VoterChanges voters,
     ReaderChanges readers,
     RangeSplits splits,
@@ -61,6 +62,8 @@ internal sealed class ReplicaCare(
         using var timer = new SharedTimer(Round, time);
         while (await timer.WaitForNextTickAsync(stopping))
         {
+            foreach (var name in live.Names())
+                _ = IsSettling(name); // its time runs from its return, and not from the first range that wants it
             foreach (var slot in host.Open)
                 Guard(() => Maintain(slot.Range, slot, stopping));
             Guard(WakeRanges);
@@ -185,7 +188,8 @@ internal sealed class ReplicaCare(
 
     /// <summary>
     /// The node that should lead the range instead of this one; null if there is none. It is the first live node in the range's order whose clock is right, if
-    /// its replica is up to date and it has not just lost such an election. If this node's disk is full, it is any live node with an up-to-date replica and free space.
+    /// its replica is up to date and it has neither just come back nor just lost such an election. If this node's disk is full, it is any live node with an
+    /// up-to-date replica and free space.
     /// </summary>
     private string? FindPreferredLeader(RangeLeader leader)
     {
@@ -195,8 +199,12 @@ internal sealed class ReplicaCare(
             return FindNextLeader(leader, move);
         var replicas = meta.Find(leader.Range)?.Replicas ?? [];
         var first = live.FirstToLead(replicas.Select(replica => replica.Node));
-        return first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || !leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? null : first;
+        if (first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || (IsSettling(first) && live.CanLead(node.Name)))
+            return null;
+        return leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? first : null;
     }
+
+    private bool IsSettling(string name) => live.Find(name) is { } silo && returned.IsSettling(name, silo);
 
     /// <summary>While a range moves, a leader that should leave hands it to any voter that stays; one that stays keeps it.</summary>
     private string? FindNextLeader(RangeLeader leader, MoveRow move) => move.Target.Contains(node.Name, StringComparer.Ordinal) ? null
