@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -19,6 +20,7 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     private readonly RunningCalls _requests = new();
     private readonly CancellationTokenSource _abandoned = new();
     private volatile Target? _target;
+    private Task _preparing = Task.CompletedTask;
 
     /// <summary>Not the same as having no target: a host that is given up during its start may still build its routes.</summary>
     private volatile bool _isClosed;
@@ -31,6 +33,20 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
         _target = new Target(pipeline, application.Services.GetRequiredService<IServiceScopeFactory>());
         return pipeline;
     });
+
+    /// <summary>Begins to compile the routes. If keys are required and a route has no role, the host's start fails. Call this after the last route was mapped.</summary>
+    public void Prepare(IEndpointRouteBuilder routes, bool requiresKeys)
+    {
+        _preparing = PrepareAsync();
+        _preparing.Ignore(); // a host that is given up during its start may be disposed meanwhile
+
+        async Task PrepareAsync()
+        {
+            await CompiledRoutes.CompileAsync(routes);
+            if (requiresKeys)
+                routes.RequirePermissions();
+        }
+    }
 
     /// <summary>Handles a request; returns false if the host takes no more.</summary>
     public bool TryHandle(HttpContext context, out Task handled)
@@ -51,8 +67,13 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
         return _requests.CloseAsync();
     }
 
-    public Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
-        where TContext : notnull => _isClosed ? Task.CompletedTask : serve(this);
+    public async Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
+        where TContext : notnull
+    {
+        await _preparing.WaitAsync(cancellationToken);
+        if (!_isClosed)
+            await serve(this);
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => _isClosed || _target is null ? Task.CompletedTask : stop(cancellationToken);
 

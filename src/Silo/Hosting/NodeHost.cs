@@ -1,4 +1,3 @@
-using GrainDb.Api.Access;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Links;
@@ -32,28 +31,14 @@ internal static class NodeHost
             builder.AddProcessTelemetry(plan.Node.Name, options.OtlpEndpoint, configuration);
         else
             builder.Services.AddSingleton(metrics);
-        var compiling = Task.CompletedTask;
-        var routes = new HostRoutes(ServeAsync, front.StopAsync);
+        var routes = new HostRoutes(front.ServeAsync, front.StopAsync);
         builder.Services.AddSingleton(routes).AddSingleton<IServer>(routes);
         builder.AddHttpRoutes(options, front.Connections, hasRegions: () => plan.Regions?.Nodes.Count > 0);
         var application = builder.Build();
         routes.Enter(application);
         application.MapHttp(options);
-        compiling = CompileAsync(application);
+        routes.Prepare(application, options.RequiresKeys);
         return application;
-
-        async Task CompileAsync(WebApplication mapped)
-        {
-            await CompiledRoutes.CompileAsync(mapped);
-            if (options.RequiresKeys)
-                mapped.RequirePermissions();
-        }
-
-        async Task ServeAsync(HostRoutes started)
-        {
-            await compiling;
-            await front.ServeAsync(started);
-        }
     }
 
     public static IHost Build(NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)

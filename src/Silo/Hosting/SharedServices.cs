@@ -19,14 +19,14 @@ internal static class SharedServices
     {
         services.Share(services.Select(service => service.ServiceType).First(type => type.FullName == DashboardFiles));
 
-        // These know the names of all types that can be serialized.
+        // These know the names of all types that can be serialized. The converter keeps the first host's type filters, so those must have no state.
         services.Share(typeof(TypeResolver));
         services.Share(typeof(TypeConverter));
     }
 
     private static void Share(this IServiceCollection services, Type type)
     {
-        var implementation = services.Last(service => service.ServiceType == type).ImplementationType!;
+        var implementation = services.Last(service => service.ServiceType == type).ImplementationType ?? throw new InvalidOperationException($"Orleans creates {type} in another way now");
         services.AddSingleton(type, provider => Instances.GetOrAdd(implementation, static (type, host) => ActivatorUtilities.CreateInstance(host, type), provider));
     }
 }

@@ -5,6 +5,7 @@ using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization.TypeSystem;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
@@ -49,6 +50,7 @@ public sealed class EmbeddedComebackTests
             await UntilAsync(async () => await GetAsync("/health/startup") is not null, "the server does not start");
             using var written = await http.PutAsync(new Uri("/v1/kv/default/key", UriKind.Relative), new StringContent("kept"), Cancelled);
             Assert.Equal(HttpStatusCode.Created, written.StatusCode);
+            var typeNames = server.Nodes[0].Services.GetRequiredService<TypeConverter>();
             for (var count = 1; count <= times; count++)
             {
                 earlier.AddRange(Fail(server, count % nodes));
@@ -59,6 +61,7 @@ public sealed class EmbeddedComebackTests
                 Assert.Equal(nodes, metrics.Count(line => line.StartsWith("graindb_range_without_quorum{", StringComparison.Ordinal)));
                 Assert.Contains(metrics, line => line.StartsWith("orleans_catalog_activations{", StringComparison.Ordinal));
                 Assert.Equal("kept", await GetAsync("/v1/kv/default/key"));
+                Assert.Same(typeNames, server.Nodes[^1].Services.GetRequiredService<TypeConverter>());
                 if (count % 10 == 0)
                     ReportUse($"{count} comebacks");
             }

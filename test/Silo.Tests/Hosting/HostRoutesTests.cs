@@ -37,6 +37,23 @@ public sealed class HostRoutesTests
         }
     }
 
+    [Fact]
+    public async Task A_host_that_requires_keys_does_not_serve_if_a_route_has_no_role()
+    {
+        var serves = false;
+        using var routes = new HostRoutes(_ => Task.FromResult(serves = true), _ => Task.CompletedTask);
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddRouting().AddSingleton<IServer>(routes);
+        await using var application = builder.Build();
+        application.MapGet("/forgotten", () => "open");
+        routes.Prepare(application, requiresKeys: true);
+
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => application.StartAsync(TestContext.Current.CancellationToken));
+
+        Assert.Contains("GET /forgotten", refusal.Message, StringComparison.Ordinal);
+        Assert.False(serves);
+    }
+
     [Theory]
     [InlineData("GET", 503, "notApplied")]
     [InlineData("PUT", 504, "unknown")]
