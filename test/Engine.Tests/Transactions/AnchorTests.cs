@@ -213,6 +213,28 @@ public sealed class AnchorTests
     }
 
     [Fact]
+    public void A_closed_range_finds_a_commit_that_it_no_longer_remembers_in_its_versions()
+    {
+        var first = _rig.NewId();
+        var work = _rig.Work(first, first.Began, RangeRig.Put("a", "1"));
+        var commit = _rig.Commit(work).CommitTimestamp;
+        for (var i = 1; i <= TransactionLimits.MaxRememberedCommitsPerRange; i++)
+        {
+            var id = _rig.NewId();
+            var committing = _rig.BeginCommit(_rig.Work(id, id.Began, RangeRig.Put($"k{i % 100}", "1")));
+            if (i % 16 == 0)
+                Assert.Null(_rig.Flushed(committing).Failure?.Detail);
+        }
+
+        Assert.Null(_rig.Range.Replica.Transactions.Commits.Find(first));
+        Assert.Null(_rig.Flushed(_rig.Range.Leader.CloseAsync().AsTask()));
+
+        var again = _rig.Commit(work);
+
+        Assert.Equal((null, commit), (again.Failure?.Detail, again.CommitTimestamp));
+    }
+
+    [Fact]
     public void A_range_whose_commits_are_not_confirmed_is_not_closed_in_time()
     {
         Committed();
