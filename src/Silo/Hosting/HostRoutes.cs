@@ -20,7 +20,7 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     private readonly RunningCalls _requests = new();
     private readonly CancellationTokenSource _abandoned = new();
     private volatile Target? _target;
-    private Task _preparing = Task.CompletedTask;
+    private Task? _preparing;
 
     /// <summary>Not the same as having no target: a host that is given up during its start may still build its routes.</summary>
     private volatile bool _isClosed;
@@ -70,7 +70,7 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     public async Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
         where TContext : notnull
     {
-        await _preparing.WaitAsync(cancellationToken);
+        await (_preparing ?? throw new InvalidOperationException("The routes were not prepared, so their roles are not checked.")).WaitAsync(cancellationToken);
         if (!_isClosed)
             await serve(this);
     }

@@ -20,10 +20,11 @@ public sealed class CompiledRoutesTests
         routes.Enter(application);
         application.UseRouting();
         var compilations = 0;
-        application.MapGet("/accepted", () => TypedResults.Accepted("")).Add(_ => compilations++);
+        var compiled = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        application.MapGet("/accepted", () => TypedResults.Accepted("")).Add(_ => compiled.TrySetResult(++compilations));
 
-        await CompiledRoutes.CompileAsync(application);
-        Assert.Equal(1, compilations);
+        routes.Prepare(application, requiresKeys: false);
+        Assert.Equal(1, await compiled.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
 
         await application.StartAsync(TestContext.Current.CancellationToken);
         var request = new DefaultHttpContext { Request = { Method = "GET", Path = "/accepted" } };

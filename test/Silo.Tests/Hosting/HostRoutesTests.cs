@@ -19,9 +19,10 @@ public sealed class HostRoutesTests
         var calls = new List<string>();
         using var routes = new HostRoutes(_ => Note("serve"), _ => Note("stop"));
         var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.Services.AddSingleton<IServer>(routes);
+        builder.Services.AddRouting().AddSingleton<IServer>(routes);
         await using var application = builder.Build();
         routes.Enter(application);
+        routes.Prepare(application, requiresKeys: false);
         if (isGivenUp)
             await routes.CloseAsync();
 
@@ -34,6 +35,33 @@ public sealed class HostRoutesTests
         {
             calls.Add(call);
             return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
+    public async Task A_start_that_is_cancelled_does_not_wait_for_the_routes()
+    {
+        var serves = false;
+        using var compiled = new ManualResetEventSlim();
+        using var routes = new HostRoutes(_ => Task.FromResult(serves = true), _ => Task.CompletedTask);
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Services.AddRouting().AddSingleton<IServer>(routes);
+        await using var application = builder.Build();
+        application.MapGet("/slow", () => "late").Add(_ => compiled.Wait(CancellationToken.None));
+        routes.Prepare(application, requiresKeys: false);
+        using var givenUp = new CancellationTokenSource();
+        try
+        {
+            var start = routes.StartAsync<object>(null!, givenUp.Token);
+            Assert.False(start.IsCompleted);
+            await givenUp.CancelAsync();
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
+            Assert.False(serves);
+        }
+        finally
+        {
+            compiled.Set();
         }
     }
 
@@ -61,11 +89,12 @@ public sealed class HostRoutesTests
     {
         using var routes = new HostRoutes(_ => Task.CompletedTask, _ => Task.CompletedTask);
         var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.Services.AddSingleton<IServer>(routes);
+        builder.Services.AddRouting().AddSingleton<IServer>(routes);
         await using var application = builder.Build();
         routes.Enter(application);
         application.UseMiddleware<ProblemMiddleware>();
         application.Run(context => Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted));
+        routes.Prepare(application, requiresKeys: false);
         await application.StartAsync(TestContext.Current.CancellationToken);
         using var body = new MemoryStream();
         Assert.True(routes.TryHandle(new DefaultHttpContext { Request = { Method = method }, Response = { Body = body } }, out var handled));
