@@ -62,8 +62,7 @@ internal sealed class ReplicaCare(
         using var timer = new SharedTimer(Round, time);
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            foreach (var name in live.Names())
-                _ = IsSettling(name); // its time runs from its return, and not from the first range that wants it
+            Guard(NoteSilos);
             foreach (var slot in host.Open)
                 Guard(() => Maintain(slot.Range, slot, stopping));
             Guard(WakeRanges);
@@ -79,6 +78,16 @@ internal sealed class ReplicaCare(
         catch (Exception exception)
         {
             ReplicaHostLog.RoundFailed(logger, exception);
+        }
+    }
+
+    /// <summary>Runs in every round: a return shows only to a node that has noted the old silo.</summary>
+    private void NoteSilos()
+    {
+        foreach (var name in live.Names())
+        {
+            if (live.Find(name) is { } silo)
+                returned.Note(name, silo);
         }
     }
 
@@ -199,12 +208,13 @@ internal sealed class ReplicaCare(
             return FindNextLeader(leader, move);
         var replicas = meta.Find(leader.Range)?.Replicas ?? [];
         var first = live.FirstToLead(replicas.Select(replica => replica.Node));
-        if (first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || (IsSettling(first) && live.CanLead(node.Name)))
+        if (first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || WaitsUntilSettled(first))
             return null;
         return leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? first : null;
     }
 
-    private bool IsSettling(string name) => live.Find(name) is { } silo && returned.IsSettling(name, silo);
+    /// <summary>A node that must not lead, such as one whose clock is wrong, does not wait.</summary>
+    private bool WaitsUntilSettled(string heir) => live.Find(heir) is { } silo && returned.IsSettling(heir, silo) && live.CanLead(node.Name);
 
     /// <summary>While a range moves, a leader that should leave hands it to any voter that stays; one that stays keeps it.</summary>
     private string? FindNextLeader(RangeLeader leader, MoveRow move) => move.Target.Contains(node.Name, StringComparer.Ordinal) ? null

@@ -15,12 +15,16 @@ public sealed class ReturnedNodesTests
     public void A_node_settles_after_each_return_but_not_when_it_is_first_seen()
     {
         var nodes = new ReturnedNodes(_time);
+        nodes.Note("a", Silo(1));
+        nodes.Note("b", Silo(9));
         Assert.False(nodes.IsSettling("a", Silo(1)));
         foreach (var generation in (int[])[2, 3])
         {
             Assert.True(nodes.IsSettling("a", Silo(generation)));
+            nodes.Note("a", Silo(generation));
             Assert.False(nodes.IsSettling("b", Silo(9)));
             _time.Advance(ReturnedNodes.SettlingTime - TimeSpan.FromMilliseconds(1));
+            nodes.Note("a", Silo(generation));
             Assert.True(nodes.IsSettling("a", Silo(generation)));
             _time.Advance(TimeSpan.FromMilliseconds(1));
             Assert.False(nodes.IsSettling("a", Silo(generation)));
@@ -42,7 +46,7 @@ public sealed class ReturnedNodesTests
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
         var readings = _time.Readings;
-        await cluster.UntilAsync(() => Task.FromResult(_time.Readings > readings + 100 || range.Leads(best))); // each node reads it in each of its rounds
+        await cluster.UntilAsync(() => Task.FromResult(_time.Readings > readings + 20 || range.Leads(best))); // a leader reads it whenever it would hand over
         Assert.False(range.Leads(best));
 
         _time.Advance(ReturnedNodes.SettlingTime);
