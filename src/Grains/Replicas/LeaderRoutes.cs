@@ -21,6 +21,9 @@ internal sealed class LeaderRoutes(
     /// <summary>How long a search waits for the reports of all nodes before it asks one of them to campaign.</summary>
     private static readonly TimeSpan ReportPatience = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Most replicas open and load sooner than this, and cost no search.</summary>
+    private static readonly TimeSpan ColdStartPatience = TimeSpan.FromMilliseconds(100);
+
     private static readonly TimeSpan PauseBetweenCampaigns = TimeSpan.FromSeconds(1);
 
     /// <summary>The routes to each range until it is <see cref="ForgetAll">forgotten</see>: making a reference to a grain costs as much as a short call.</summary>
@@ -69,6 +72,9 @@ internal sealed class LeaderRoutes(
 
     private LeaderRoute FindElsewhere(RangeId range, RangeDescriptor? descriptor)
     {
+        // The directory sends a node that came back to itself. Its replica can take seconds to load, while another node leads all along.
+        if (host.ColdStartFor(range) > ColdStartPatience && (Found(range) ?? Search(descriptor, searched: TimeSpan.Zero)) is { } leading)
+            return leading;
         if (host.FindOpen(range) is { } replica && LeaderOf(replica) is { } leader && live.Find(leader) is not null && (leader != node.Name || replica.ExpectsLeader))
         {
             // This node's own leader is in LocalRanges a moment after its replica follows it. The directory may still name the one that was silent.

@@ -86,41 +86,21 @@ internal sealed class ReplicaHost(
         RangeDescriptor descriptor, KeyspacePartitioning partitioning, IGrainContext? activation)
     {
         var slot = SlotOf(descriptor.Id);
-        using var turn = await slot.EnterAsync();
-        if (slot.Life is { IsRetired: true } or { State: LifeState.Removed })
-            return (null, Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted"), null);
-        if (IsLeaving)
-            return Unavailable($"node {node.Name} is stopping");
-        if (slot.Leader is { IsStopped: false, HasLease: true } serving)
+        var isCold = slot.Replica is not { IsLoaded: true } && Interlocked.CompareExchange(ref slot.ColdStartSince, Time.GetTimestamp(), 0) == 0;
+        try
         {
-            slot.Activation = activation ?? slot.Activation; // the earlier activation is gone, or a duplicate
-            return (serving, null, null);
+            return await LeadAsync(slot, descriptor, partitioning, activation);
         }
-
-        await EndLeadershipAsync(slot);
-        if (WhyNoReplica(descriptor) is { } missing)
-            return Unavailable(missing);
-        await UseAsync(slot, byLeader: false);
-        if (slot.Broken is { } broken)
-            return (null, broken, null);
-        if (slot.Acceptor is not { } acceptor)
-            return Unavailable($"range {descriptor.Id} cannot be opened on node {node.Name}: {slot.Life.Problem}");
-        var leader = new RangeLeader(acceptor, transport.Of(descriptor.Id), new RangeLeaderOptions(
-            descriptor, partitioning, node.Name, node.Region, node.MaxValueBytes, Guid.NewGuid(), EventualHost.OnThreadPool, Time, recovery));
-        slot.Activation = activation;
-        slot.Leader = leader; // from now on it gets its ticks
-        if (await loading.ElectAsync(leader) is { } refused)
+        finally
         {
-            (slot.Leader, slot.Activation) = (null, null);
-            ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail);
-            return (null, refused, leader.SuggestedLeader);
+            if (isCold)
+                Volatile.Write(ref slot.ColdStartSince, 0);
         }
-
-        local.Add(leader);
-        ReplicaHostLog.Leading(logger, descriptor.Id, leader.Epoch.Value, leader.Replica.AppliedLsn.Value);
-        _ = WatchAsync(slot, leader);
-        return (leader, null, null);
     }
+
+    /// <summary>For how long an attempt to lead has been running that began without the replica's state in memory; zero if none runs.</summary>
+    public TimeSpan ColdStartFor(RangeId range) =>
+        FindSlot(range) is { } slot && Volatile.Read(ref slot.ColdStartSince) is var since and not 0 ? Time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>Ends the attempt of an activation that is given up.</summary>
     public void AbortLeading(RangeId range, IGrainContext activation)
@@ -186,6 +166,45 @@ internal sealed class ReplicaHost(
     protected override Task EndLeadershipAsync(ReplicaSlot slot) => EndLeadershipAsync(slot, heir: "");
 
     protected override void TellCheckpointFailed(RangeId range, string reason) => ReplicaHostLog.CheckpointFailed(logger, range, reason);
+
+    private async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
+        ReplicaSlot slot, RangeDescriptor descriptor, KeyspacePartitioning partitioning, IGrainContext? activation)
+    {
+        using var turn = await slot.EnterAsync();
+        if (slot.Life is { IsRetired: true } or { State: LifeState.Removed })
+            return (null, Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted"), null);
+        if (IsLeaving)
+            return Unavailable($"node {node.Name} is stopping");
+        if (slot.Leader is { IsStopped: false, HasLease: true } serving)
+        {
+            slot.Activation = activation ?? slot.Activation; // the earlier activation is gone, or a duplicate
+            return (serving, null, null);
+        }
+
+        await EndLeadershipAsync(slot);
+        if (WhyNoReplica(descriptor) is { } missing)
+            return Unavailable(missing);
+        await UseAsync(slot, byLeader: false);
+        if (slot.Broken is { } broken)
+            return (null, broken, null);
+        if (slot.Acceptor is not { } acceptor)
+            return Unavailable($"range {descriptor.Id} cannot be opened on node {node.Name}: {slot.Life.Problem}");
+        var leader = new RangeLeader(acceptor, transport.Of(descriptor.Id), new RangeLeaderOptions(
+            descriptor, partitioning, node.Name, node.Region, node.MaxValueBytes, Guid.NewGuid(), EventualHost.OnThreadPool, Time, recovery));
+        slot.Activation = activation;
+        slot.Leader = leader; // from now on it gets its ticks
+        if (await loading.ElectAsync(leader) is { } refused)
+        {
+            (slot.Leader, slot.Activation) = (null, null);
+            ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail);
+            return (null, refused, leader.SuggestedLeader);
+        }
+
+        local.Add(leader);
+        ReplicaHostLog.Leading(logger, descriptor.Id, leader.Epoch.Value, leader.Replica.AppliedLsn.Value);
+        _ = WatchAsync(slot, leader);
+        return (leader, null, null);
+    }
 
     private void TakeHint(ReplicaAcceptor acceptor, CommitHint hint)
     {

@@ -26,6 +26,9 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// <summary>Until when the replica takes nothing from a leader, as a timestamp of the time provider; zero if it does. Interlocked.</summary>
     public long FrozenUntil;
 
+    /// <summary>When an attempt to lead began that must open or load the replica first, as a timestamp of the time provider; zero if none runs. Interlocked.</summary>
+    public long ColdStartSince;
+
     public RangeReplica? Replica => Acceptor?.Replica;
 
     public override ILoggedReplica? Logged => Replica;

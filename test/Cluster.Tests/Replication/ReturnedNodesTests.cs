@@ -35,8 +35,7 @@ public sealed class ReturnedNodesTests
     public async Task A_node_that_came_back_serves_at_once_and_leads_after_it_has_settled()
     {
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
-            services.AddSingleton(new ReturnedNodes(_time)));
+        await using var cluster = await StartAsync(directory);
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var best = range.Order[0];
 
@@ -52,6 +51,33 @@ public sealed class ReturnedNodesTests
         _time.Advance(ReturnedNodes.SettlingTime);
         await cluster.UntilAsync(() => Task.FromResult(range.Leads(best)));
     }
+
+    [Fact]
+    public async Task A_node_that_came_back_forwards_while_its_own_replica_does_not_open()
+    {
+        using var directory = new TestDirectory();
+        await using var cluster = await StartAsync(directory);
+        var range = await WatchedRange.CreateAsync(cluster, "kept");
+        var best = range.Order[0];
+        await cluster.StopAsync(best);
+        await range.UntilWrittenAsync(range.Order[1], "key", "while it is away");
+        await cluster.RestartAsync(best);
+        await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
+
+        IDisposable? opening = null;
+        await cluster.UntilAsync(async () =>
+        {
+            opening?.Dispose(); // a heartbeat has opened it again
+            await range.Host(best).UnloadAsync(range.Id, TestContext.Current.CancellationToken);
+            opening = await range.Host(best).FindSlot(range.Id)!.EnterAsync();
+            return range.Host(best).FindOpen(range.Id) is null;
+        });
+        using (opening)
+            await range.UntilWrittenAsync(best, "key", "through it");
+    }
+
+    private Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
+        GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => services.AddSingleton(new ReturnedNodes(_time)));
 
     private static SiloAddress Silo(int generation) => SiloAddress.New(IPAddress.Loopback, 11111, generation);
 
