@@ -9,7 +9,7 @@ namespace GrainDb.Grains.Replicas;
 
 /// <summary>
 /// Finds the leader of a range: in this process if it leads here; else on the node that this node's own replica follows, which hears of a new leader at once;
-/// else on the node that a <see cref="LeaderSearch"/> found when the way was silent; else through the grain directory, which starts an election if nobody leads.
+/// else on the node that a <see cref="LeaderSearch"/> found when a way was silent or slow; else through the grain directory, which starts an election if nobody leads.
 /// The directory still names a node that hangs until that is declared dead, so it is asked last. A wrong route costs one attempt: a node that does not lead says so.
 /// </summary>
 internal sealed class LeaderRoutes(
@@ -72,8 +72,7 @@ internal sealed class LeaderRoutes(
 
     private LeaderRoute FindElsewhere(RangeId range, RangeDescriptor? descriptor)
     {
-        // The directory sends a node that came back to itself. Its replica can take seconds to load, while another node leads all along.
-        if (host.ColdStartFor(range) > ColdStartPatience && (Found(range) ?? Search(descriptor, searched: TimeSpan.Zero)) is { } leading)
+        if (FindDuringColdStart(range, descriptor) is { } leading)
             return leading;
         if (host.FindOpen(range) is { } replica && LeaderOf(replica) is { } leader && live.Find(leader) is not null && (leader != node.Name || replica.ExpectsLeader))
         {
@@ -92,6 +91,19 @@ internal sealed class LeaderRoutes(
         // The directory of one region cannot name a leader in another one.
         var searched = directory.UnreachableFor ?? (directory.HasFailed && descriptor?.Nodes.Any(live.IsFar) == true ? TimeSpan.Zero : null);
         return Found(range) ?? (searched is null ? null : Search(descriptor, searched.Value)) ?? directory;
+    }
+
+    /// <summary>
+    /// The directory sends a node that came back to itself. Its replica can take seconds to open and load, while another node leads all along. This search asks
+    /// nobody to campaign, because this node does.
+    /// </summary>
+    private LeaderRoute? FindDuringColdStart(RangeId range, RangeDescriptor? descriptor)
+    {
+        if (host.ColdStartFor(range) <= ColdStartPatience || descriptor is not { Replicas.Length: > 1 })
+            return null;
+        if (host.FindOpen(range) is { ExpectsLeader: true } replica && replica.LeaseOverFor < TimeSpan.Zero)
+            return null;
+        return search.Look(descriptor).Leader is { } leader && leader != node.Name ? To(range, leader) : null;
     }
 
     /// <summary>The node that leads, or was just asked to lead; null when none is known.</summary>

@@ -64,15 +64,10 @@ public sealed class ReturnedNodesTests
         await cluster.RestartAsync(best);
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
 
-        IDisposable? opening = null;
-        await cluster.UntilAsync(async () =>
-        {
-            opening?.Dispose(); // a heartbeat has opened it again
-            await range.Host(best).UnloadAsync(range.Id, TestContext.Current.CancellationToken);
-            opening = await range.Host(best).FindSlot(range.Id)!.EnterAsync();
-            return range.Host(best).FindOpen(range.Id) is null;
-        });
-        using (opening)
+        var host = range.Host(best);
+        host.Freeze(range.Id, Timeout.InfiniteTimeSpan); // so that no heartbeat opens it again
+        await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
+        using (await host.FindSlot(range.Id)!.EnterAsync()) // opening needs this turn
             await range.UntilWrittenAsync(best, "key", "through it");
     }
 
