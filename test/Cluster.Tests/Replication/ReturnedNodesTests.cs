@@ -39,9 +39,7 @@ public sealed class ReturnedNodesTests
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var best = range.Order[0];
 
-        await cluster.StopAsync(best);
-        await range.UntilWrittenAsync(range.Order[1], "key", "while it is away");
-        await cluster.RestartAsync(best);
+        await RestartBestAsync(cluster, range);
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
         var readings = _time.Readings;
@@ -59,9 +57,7 @@ public sealed class ReturnedNodesTests
         await using var cluster = await StartAsync(directory);
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var best = range.Order[0];
-        await cluster.StopAsync(best);
-        await range.UntilWrittenAsync(range.Order[1], "key", "while it is away");
-        await cluster.RestartAsync(best);
+        await RestartBestAsync(cluster, range);
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
 
         var host = range.Host(best);
@@ -73,6 +69,14 @@ public sealed class ReturnedNodesTests
 
     private Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
         GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => services.AddSingleton(new ReturnedNodes(_time)));
+
+    /// <summary>The second node leads afterwards, and the first one has missed a write.</summary>
+    private static async Task RestartBestAsync(GrainDbCluster cluster, WatchedRange range)
+    {
+        await cluster.StopAsync(range.Order[0]);
+        await range.UntilWrittenAsync(range.Order[1], "key", "while it is away");
+        await cluster.RestartAsync(range.Order[0]);
+    }
 
     private static SiloAddress Silo(int generation) => SiloAddress.New(IPAddress.Loopback, 11111, generation);
 
