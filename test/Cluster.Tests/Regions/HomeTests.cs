@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
@@ -54,11 +53,11 @@ public sealed class HomeTests
         }
 
         var written = (await writing).ToString(CultureInfo.InvariantCulture);
-        Assert.Equal((written, written), (await http.GetStringAsync("/v1/kv/shop/a", Token), await http.GetStringAsync("/v1/kv/shop/us%2Fa", Token)));
+        Assert.Equal((written, written), (await http.ReadTextAsync("/v1/kv/shop/a"), await http.ReadTextAsync("/v1/kv/shop/us%2Fa")));
         Assert.Equal("us1 ap1 eu1 | us1 | us1 ap1 eu1", await NodesAsync(cluster, "shop"));
         Assert.Equal(("us1", "us1 ap1 eu1"), (await NodesAsync(cluster, SystemKeyspaces.Default), await NodesAsync(cluster, SystemKeyspaces.Meta)));
         await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes[1].Services.GetRequiredService<LocalRanges>().Find(RangeId.Meta) is not null));
-        Assert.Equal("1", await http.GetStringAsync("/v1/kv/carts/c", Token));
+        Assert.Equal("1", await http.ReadTextAsync("/v1/kv/carts/c"));
     }
 
     [LongFact]
@@ -92,12 +91,12 @@ public sealed class HomeTests
         var jobs = us.Services.GetRequiredService<IBackups>();
         await UntilDoneAsync(cluster, jobs, await jobs.BeginBackupAsync(new BackupRequest("b"), idempotency: null, Token));
         await UntilDoneAsync(cluster, jobs, await jobs.BeginRestoreAsync(new RestoreRequest("b", Keyspace: "shop", As: "copy"), idempotency: null, Token));
-        var copy = await us.Http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/copy", Token);
+        var copy = await us.Http.ReadJsonAsync("/v1/keyspaces/copy");
         Assert.Equal("""{"home":"us","survive":"node","readers":["eu"],"rules":[{"prefix":"us/","home":"us","survive":"node","readers":[]}]}""", copy.GetProperty("regions").GetRawText());
 
         await cluster.CutRegionAsync("eu");
         await SendAsync(us.Http, HttpMethod.Put, "/v1/keyspaces/later", """{"regions":{"home":"us"}}""", HttpStatusCode.Created);
-        Assert.Equal((written, written), (await us.Http.GetStringAsync("/v1/kv/shop/a", Token), await us.Http.GetStringAsync("/v1/kv/copy/us%2Fa", Token)));
+        Assert.Equal((written, written), (await us.Http.ReadTextAsync("/v1/kv/shop/a"), await us.Http.ReadTextAsync("/v1/kv/copy/us%2Fa")));
     }
 
     private static async Task UntilDoneAsync(GrainDbCluster cluster, IBackups jobs, BegunJob begun)
@@ -117,7 +116,7 @@ public sealed class HomeTests
         await UntilDoneAsync(cluster, http, shop.GetProperty("operation").GetString());
         await UntilDoneAsync(cluster, http, carts.GetProperty("operation").GetString());
 
-        Assert.Equal(Ruled, $$"""{"regions":{{(await http.GetFromJsonAsync<JsonElement>("/v1/keyspaces/shop", Token)).GetProperty("regions")}}}""");
+        Assert.Equal(Ruled, $$"""{"regions":{{(await http.ReadJsonAsync("/v1/keyspaces/shop")).GetProperty("regions")}}}""");
         Assert.Equal(("eu1 ap1 us1 | us1 | eu1 ap1 us1", "ap1"), (await NodesAsync(cluster, "shop"), await NodesAsync(cluster, "carts")));
         Assert.Equal((true, false), (HasSecret(cluster, 1), HasSecret(cluster, 2)));
     }
@@ -148,7 +147,7 @@ public sealed class HomeTests
             foreach (var path in new[] { "/v1/kv/shop/a", "/v1/kv/shop/us%2Fa" })
             {
                 if (count > 0)
-                    Assert.Equal(count.ToString(CultureInfo.InvariantCulture), await http.GetStringAsync(path, Token));
+                    Assert.Equal(count.ToString(CultureInfo.InvariantCulture), await http.ReadTextAsync(path));
                 await SendAsync(http, HttpMethod.Put, path, (count + 1).ToString(CultureInfo.InvariantCulture), count == 0 ? HttpStatusCode.Created : HttpStatusCode.OK);
             }
         }
@@ -160,12 +159,12 @@ public sealed class HomeTests
     {
         try
         {
-            await cluster.UntilAsync(async () => (await http.GetFromJsonAsync<JsonElement>($"/v1/operations/{operation}", Token)).GetProperty("state").GetString() == "done");
+            await cluster.UntilAsync(async () => (await http.ReadJsonAsync($"/v1/operations/{operation}")).GetProperty("state").GetString() == "done");
         }
         catch (TimeoutException exception)
         {
             var moves = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).Moves.Where(move => move is not { IsReached: true, Leaving: null or [] });
-            var stuck = await Task.WhenAll(moves.Select(async move => Encoding.UTF8.GetString(MetaRows.Encode(move)) + await http.GetStringAsync($"/v1/ranges/{move.Range}", Token)));
+            var stuck = await Task.WhenAll(moves.Select(async move => Encoding.UTF8.GetString(MetaRows.Encode(move)) + await http.ReadTextAsync($"/v1/ranges/{move.Range}")));
             throw new TimeoutException($"{string.Join('\n', stuck)}\n{exception.Message}", exception);
         }
     }
