@@ -8,5 +8,11 @@ public sealed class PlacementUnavailableException(string message) : Exception(me
     [Id(0)]
     public bool IsRegionUnreachable { get; private init; }
 
+    /// <summary>Whether the grain has a live node that this Orleans cluster cannot use. The caller and the called node then differ on its region, which passes.</summary>
+    [Id(1)]
+    public bool IsElsewhere { get; private init; }
+
+    internal static PlacementUnavailableException Elsewhere(string message) => new(message) { IsElsewhere = true };
+
     internal static PlacementUnavailableException OfRegion(string region) => new($"no node of region {region} answers") { IsRegionUnreachable = true };
 }

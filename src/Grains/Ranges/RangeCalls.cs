@@ -100,7 +100,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                         return TResult.Failed(failure with { Code = isWrite ? ErrorCode.OutcomeUnknown : ErrorCode.Unavailable, Detail = "this node is stopping" });
                 }
 
-                nobody = exception is PlacementUnavailableException;
+                nobody = exception is PlacementUnavailableException { IsElsewhere: false };
             }
 
             // Only what certainly did not happen is tried again, and only while there is time for it. That a node is down is known

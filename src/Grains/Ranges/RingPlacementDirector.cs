@@ -14,14 +14,39 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
 {
     private static readonly GrainType RangeType = GrainType.Create(GrainTypes.Range);
 
+    /// <summary>How long a range that finds no silo waits for a newer view. Its caller tries again anyway.</summary>
+    private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
+
     public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
         var compatible = context.GetCompatibleSilos(target);
         if (Pin(target.GrainIdentity) is { } node)
-            return Find([node], compatible, $"node {node} is down");
+            return Find([node], compatible) ?? throw new PlacementUnavailableException($"node {node} is down");
         if (IPlacementDirector.GetPlacementHint(target.RequestContextData, compatible) is { } hint)
             return hint;
-        return await PlaceRangeAsync(target, compatible);
+        if (target.GrainIdentity.Type != RangeType || !target.GrainIdentity.TryGetIntegerKey(out var key, out _))
+            throw new PlacementUnavailableException($"{target.GrainIdentity} is not placed by the ring");
+        return await PlaceAsync(new RangeId(key), compatible);
+    }
+
+    /// <summary>Picks the silo for the grain of a range, among those of this Orleans cluster.</summary>
+    /// <exception cref="PlacementUnavailableException">None of them runs a node of the range.</exception>
+    public async Task<SiloAddress> PlaceAsync(RangeId range, SiloAddress[] compatible)
+    {
+        if (meta.Find(range) is null)
+            await meta.RefreshAsync(CancellationToken.None);
+        var descriptor = DescriptorOf(range);
+
+        // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the others first.
+        if (range == RangeId.Meta && !MetaRangeFile.IsFormed(descriptor))
+            throw new PlacementUnavailableException("this node does not know yet where the meta range is");
+        if (Find(descriptor.Nodes, compatible) is { } silo)
+            return silo;
+
+        // A caller in another region may know sooner that the range has moved here. The meta range cannot be asked while it waits for its own placement.
+        if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshPatience, CancellationToken.None))
+            descriptor = DescriptorOf(range);
+        return Find(descriptor.Nodes, compatible) ?? throw WhyNoSilo(descriptor);
     }
 
     private static string? Pin(GrainId grain)
@@ -36,34 +61,12 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
         }
     }
 
-    private async Task<SiloAddress> PlaceRangeAsync(PlacementTarget target, SiloAddress[] compatible)
-    {
-        if (target.GrainIdentity.Type != RangeType || !target.GrainIdentity.TryGetIntegerKey(out var key, out _))
-            throw new PlacementUnavailableException($"{target.GrainIdentity} is not placed by the ring");
-        var range = new RangeId(key);
-        var descriptor = meta.Find(range);
-        if (descriptor is null)
-        {
-            await meta.RefreshAsync(CancellationToken.None);
-            descriptor = meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
-        }
+    private RangeDescriptor DescriptorOf(RangeId range) => meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
 
-        // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the others first.
-        if (range == RangeId.Meta && !MetaRangeFile.IsFormed(descriptor))
-            throw new PlacementUnavailableException("this node does not know yet where the meta range is");
+    private SiloAddress? Find(IEnumerable<string> names, SiloAddress[] compatible) =>
+        names.OrderByDescending(nodes.CanLead).Select(nodes.Find).FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
 
-        return Find(descriptor.Nodes, compatible, $"no node of range {range} is up ({string.Join(", ", descriptor.Nodes)})");
-    }
-
-    private SiloAddress Find(IEnumerable<string> names, SiloAddress[] compatible, string otherwise)
-    {
-        string[] all = [.. names];
-        foreach (var name in all.OrderByDescending(nodes.CanLead))
-        {
-            if (nodes.Find(name) is { } silo && compatible.Contains(silo))
-                return silo;
-        }
-
-        throw new PlacementUnavailableException(otherwise);
-    }
+    private PlacementUnavailableException WhyNoSilo(RangeDescriptor range) => nodes.FirstToLead(range.Nodes) is { } live
+        ? PlacementUnavailableException.Elsewhere($"the node that was called expects range {range.Id} on node {live}, and cannot send the call there")
+        : new($"no node of range {range.Id} is up ({string.Join(", ", range.Nodes)})");
 }

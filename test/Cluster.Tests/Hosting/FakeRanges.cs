@@ -367,6 +367,13 @@ internal sealed class FakeMetaLeader : SilentRange
         Interfere();
     }
 
+    /// <summary>The left range has its replicas on other nodes now.</summary>
+    public void MoveLeft(params string[] nodes)
+    {
+        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(Range(FakeRanges.Left) with { Replicas = FakeRanges.On(nodes) });
+        Interfere();
+    }
+
     /// <summary>The keyspace was deleted, and another one has its name.</summary>
     public void Recreate(RangeId only, Timestamp createdAt = default)
     {

@@ -1,8 +1,11 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Links;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -37,14 +40,14 @@ public sealed class LinkTests
 
         Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.PutAsync("/v1/kv/default/k", new StringContent("2"), Token)));
         Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.GetAsync("/v1/kv/unknown/k", Token)));
-        Assert.Contains("\"default\"", await us.Http.GetStringAsync("/v1/keyspaces", Token), StringComparison.Ordinal);
-        Assert.Contains("eu1", await us.Http.GetStringAsync("/v1/ring", Token), StringComparison.Ordinal);
+        Assert.Contains("\"default\"", await us.Http.ReadTextAsync("/v1/keyspaces"), StringComparison.Ordinal);
+        Assert.Contains("eu1", await us.Http.ReadTextAsync("/v1/ring"), StringComparison.Ordinal);
         var far = us.Services.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>("eu1");
         Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(far.ReportAsync)).IsRegionUnreachable);
         Assert.Equal(HttpStatusCode.OK, (await eu.Http.PutAsync("/v1/kv/default/k", new StringContent("3"), Token)).StatusCode);
 
         await cluster.HealAsync();
-        Assert.Equal("3", await us.Http.GetStringAsync("/v1/kv/default/k", Token));
+        Assert.Equal("3", await us.Http.ReadTextAsync("/v1/kv/default/k"));
     }
 
     [LongFact]
@@ -61,7 +64,29 @@ public sealed class LinkTests
         await cluster.CutRegionAsync("us");
         await cluster.RestartAsync(us3);
 
-        Assert.Equal("1", await us3.Http.GetStringAsync("/v1/kv/late/k", Token));
+        Assert.Equal("1", await us3.Http.ReadTextAsync("/v1/kv/late/k"));
+    }
+
+    [Fact]
+    public async Task A_call_that_reaches_the_wrong_region_tells_its_caller_that_the_range_has_a_live_node()
+    {
+        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions
+        {
+            Regions = ["eu", "us"],
+            Nodes = 1,
+            Patience = Hanging.Limit,
+            ConfigureNode = silo =>
+            {
+                silo.Services.Remove(silo.Services.Single(service => !service.IsKeyedService && service.ImplementationType == typeof(RangeHomes)));
+                silo.Services.AddSingleton<IGrainHomes>(services => new MistakenHomes(ActivatorUtilities.CreateInstance<RangeHomes>(services)));
+            },
+        });
+        var range = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(SystemKeyspaces.Default)!.Ranges[0].Id;
+        cluster.Nodes[0].Services.GetServices<IGrainHomes>().OfType<MistakenHomes>().Single().InUs = range;
+
+        var refusal = await Assert.ThrowsAsync<PlacementUnavailableException>(cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Value).WakeAsync);
+
+        Assert.True(refusal.IsElsewhere, refusal.Message);
     }
 
     [Fact]
@@ -88,5 +113,15 @@ public sealed class LinkTests
     {
         using var answer = await request;
         return (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("code").GetString();
+    }
+
+    /// <summary>Takes one range for being on us1.</summary>
+    private sealed class MistakenHomes(RangeHomes homes) : IGrainHomes
+    {
+        public GrainType Type => homes.Type;
+
+        public RangeId? InUs { get; set; }
+
+        public string? NodeFor(GrainId grain) => grain.GetIntegerKey() == InUs?.Value ? "us1" : homes.NodeFor(grain);
     }
 }
