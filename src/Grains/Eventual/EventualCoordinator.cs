@@ -55,11 +55,16 @@ internal sealed class EventualCoordinator(
         {
             var coordination = new ReadCoordination(replica!, node.Name, transport, options, clock, time, found!.Configuration, request.Level);
             var result = await coordination.RunAsync(request.Key, budget.Left);
-            if (result.Failure is not { Code: ErrorCode.Unavailable } || await FindNewerAsync(found, budget.Left) is not { } newer)
+            if (result.Failure is not { Code: ErrorCode.Unavailable })
                 return result with { Region = node.Region };
+            if (await FindNewerAsync(found, budget.Left) is not { } newer)
+                return result with { Region = node.Region, Failure = coordination.IsOutdated ? Behind(partition) : result.Failure };
             found = newer;
         }
     }
+
+    /// <summary>The caller tries again after this refusal: the meta range may only be changing its leader.</summary>
+    private Failure Behind(RangeId partition) => Failure.NotApplied(ErrorCode.RangeMoved, $"node {node.Name} does not know the newest configuration of partition {partition}");
 
     /// <summary>The partition by a newer configuration than the one that was refused; null when there is no time left, or this node's replica was replaced.</summary>
     private async Task<EventualPartition?> FindNewerAsync(EventualPartition than, TimeSpan left)
@@ -92,7 +97,7 @@ internal sealed class EventualCoordinator(
         }
 
         if (found is null || found.Configuration.Version < configuration)
-            return (null, null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know the newest configuration of partition {partition}"));
+            return (null, null, Behind(partition));
         if (found.On(node.Name) is not { } own)
             return (null, null, Failure.NotApplied(ErrorCode.RangeMoved, $"partition {partition} has no replica on node {node.Name}"));
         return await host.FindAsync(partition, own.Id) is { } replica

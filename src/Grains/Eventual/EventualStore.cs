@@ -25,6 +25,7 @@ internal sealed class EventualStore(
     EventualTransport transport,
     ConflictSearch conflicts,
     MetaCache meta,
+    MetaRequests requests,
     LiveNodes live,
     ClockWatch distances,
     HybridLogicalClock clock,
@@ -90,7 +91,7 @@ internal sealed class EventualStore(
     public async Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (partitions.Find(partition) is null)
-            await meta.TryRefreshAsync(new TimeBudget(time, timeout).AtMost(RefreshPatience), cancellationToken);
+            await requests.TryRefreshAsync(timeout / 2, cancellationToken);
         if (partitions.Find(partition) is not { } found)
         {
             return meta.Current?.FindRange(partition) is null
@@ -151,6 +152,7 @@ internal sealed class EventualStore(
         if (RegionFailure(partition.Configuration, region, level) is { } cutOff)
             return EventualReadResult.Failed(cutOff);
         var last = EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive"));
+        EventualReadResult? moved = null; // goes before other refusals, because another attempt may mend it
         List<ReplicaDescriptor> candidates =
         [
             .. RegionRouting.Candidates(partition.Configuration, region, level).All
@@ -174,14 +176,15 @@ internal sealed class EventualStore(
                 last = EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, $"node {replica.Node} did not answer the read in time"));
             }
 
-            if (last.Failure is not { Code: ErrorCode.Unavailable })
+            if (last.Failure is not { Code: ErrorCode.Unavailable or ErrorCode.RangeMoved })
                 return last;
+            moved = last.Failure.Code == ErrorCode.RangeMoved ? last : moved;
         }
 
-        return last;
+        return moved ?? last;
     }
 
-    /// <summary>Finds the partition and tries. Tries again only if the configuration was too old, and so certainly nothing happened.</summary>
+    /// <summary>Finds the partition and tries. Tries again only if this node or a replica had an old configuration, and so certainly nothing happened.</summary>
     private async Task<T> RunAsync<T>(
         string keyspace,
         ReadOnlyMemory<byte> key,
@@ -221,8 +224,8 @@ internal sealed class EventualStore(
         var isNew = true;
         if (map is null)
         {
-            // The view may be older than the keyspace: look once.
-            isNew = await meta.TryRefreshAsync(new TimeBudget(time, left).AtMost(RefreshPatience), cancellationToken);
+            // The view may be older than the keyspace.
+            isNew = await requests.TryRefreshAsync(left, cancellationToken);
             map = meta.Current?.FindActive(keyspace);
         }
 

@@ -24,7 +24,7 @@ namespace GrainDb.Grains.Failover;
 /// kind: 0 a version, as JSON; 1 its value; 2 an intent, as JSON; 3 its value. A version hides its intent.
 /// </code>
 /// </summary>
-internal sealed class LostWriteStore(MetaCache meta, KeyspaceCatalog keyspaces, SystemTransactions transactions, IKeyValueStore keys, TimeProvider time)
+internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, KeyspaceCatalog keyspaces, SystemTransactions transactions, IKeyValueStore keys, TimeProvider time)
 {
     private const byte VersionKind = 0, IntentKind = 2;
     private const int RowsPerWrite = 4;
@@ -63,7 +63,7 @@ internal sealed class LostWriteStore(MetaCache meta, KeyspaceCatalog keyspaces, 
     {
         // An old view may lack a failover, and the list would look complete.
         var budget = new TimeBudget(time, timeout);
-        if (meta.Current is not { Regions.Count: <= 1 } && !await meta.TryRefreshAsync(budget.Left, cancellationToken))
+        if (meta.Current is not { Regions.Count: <= 1 } && !await requests.TryRefreshAsync(budget.Left, cancellationToken))
             throw new GrainDbException(meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not tell whether the keyspace was failed over; try again"));
 
         // The view comes before the rows: a node that it does not miss has stored all of its writes.

@@ -6,11 +6,12 @@ namespace GrainDb.Grains.Meta;
 
 /// <summary>
 /// The meta range for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart. What certainly did not happen because it has no
-/// leader is tried again, as <see cref="Ranges.RangeCalls"/> does for keys, until the caller's time is over. The node's own loops use <see cref="MetaCache"/>: they come again anyway.
+/// leader is tried again, as <see cref="Ranges.RangeCalls"/> does for keys, until the caller's time or <see cref="Patience"/> is over. The node's own loops use
+/// <see cref="MetaCache"/>: they come again anyway.
 /// </summary>
 internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
 {
-    /// <summary>Most time of one step, for callers without a deadline of their own. An election takes a second or two.</summary>
+    /// <summary>Most time of one step, however late the caller's deadline is. An election takes a second or two.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -31,6 +32,9 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
         }
     }
 
+    /// <inheritdoc cref="MetaCache.TryRefreshAsync"/>
+    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) => MetaCache.TryAsync(RefreshAsync, patience, time, cancellationToken);
+
     /// <summary>Finds an active keyspace. This node's view may be older than the keyspace: then the meta range tells.</summary>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="GrainDbException">The meta range did not answer in time.</exception>
@@ -38,7 +42,7 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
     {
         if (meta.Current?.FindActive(name) is { } known)
             return known;
-        var isNew = await MetaCache.TryAsync(RefreshAsync, timeout, time, cancellationToken);
+        var isNew = await TryRefreshAsync(timeout, cancellationToken);
         return meta.Current?.FindActive(name) is { } map ? map
             : isNew ? null
             : throw new GrainDbException(meta.WhyCutOff

@@ -8,7 +8,7 @@ public sealed class PlacementUnavailableException(string message) : Exception(me
     [Id(0)]
     public bool IsRegionUnreachable { get; private init; }
 
-    /// <summary>Whether the grain has a live node that this Orleans cluster cannot use. The caller and the called node then differ on its region, which passes.</summary>
+    /// <summary>Whether the grain has a live node that this Orleans cluster cannot use. That lasts a moment, as when a range moves to another region.</summary>
     [Id(1)]
     public bool IsElsewhere { get; private init; }
 

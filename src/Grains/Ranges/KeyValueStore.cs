@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Ranges;
 /// node is asked directly first; everything else, and every second attempt, goes through <see cref="RangeCalls"/>.
 /// </summary>
 internal sealed class KeyValueStore(
-    NodeOptions node, MetaCache meta, LocalRanges local, RangeCalls calls, ReadRouting routing, FailoverFence failovers, HybridLogicalClock clock, TimeProvider time)
+    NodeOptions node, MetaCache meta, MetaRequests requests, LocalRanges local, RangeCalls calls, ReadRouting routing, FailoverFence failovers, HybridLogicalClock clock, TimeProvider time)
     : IKeyValueStore
 {
     public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
@@ -46,7 +46,7 @@ internal sealed class KeyValueStore(
 
         // Another node may just have added the readers.
         if (options.Level == WriteLevel.Regions && view is not null && Route(view, keyspace, write.Key, out var known, out _) is null && CheckRegions(view, known!, options.Regions) is not null)
-            await meta.TryRefreshAsync(budget.Left, cancellationToken);
+            await requests.TryRefreshAsync(budget.Left, cancellationToken);
         return fence.Confirm(await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken));
     }
 

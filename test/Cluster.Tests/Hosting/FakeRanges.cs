@@ -58,7 +58,7 @@ internal sealed class FakeRanges
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
         Fence = new FailoverFence(options, Cache, Clock);
-        Keys = new KeyValueStore(options, Cache, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Fence, Clock, Time);
+        Keys = new KeyValueStore(options, Cache, Requests, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Fence, Clock, Time);
     }
 
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
@@ -395,6 +395,9 @@ internal sealed class FakeMetaLeader : SilentRange
     /// <summary>So many of the next calls find nobody who leads the range.</summary>
     public int Electing { get; set; }
 
+    /// <summary>Whether reads get no answer.</summary>
+    public bool IsSilent { get; set; }
+
     /// <summary>Calls that found nobody.</summary>
     public int Refusals { get; private set; }
 
@@ -429,6 +432,8 @@ internal sealed class FakeMetaLeader : SilentRange
     public override ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
         Refreshes++;
+        if (IsSilent)
+            return new(new TaskCompletionSource<ReadResult>().Task);
         if (IsElecting() is { } electing)
             return new(ReadResult.Failed(electing));
         return new(new ReadResult { Found = true, Version = _version, ReadTimestamp = _version, Value = _rows[MetaRows.CatalogKey] });

@@ -33,7 +33,7 @@ public sealed class RangePlacementTests
                 await PlaceAsync(called);
                 return null;
             },
-            isWrite: true, waitsForLeader: true, TimeSpan.FromHours(1), Token);
+            isWrite: true, waitsForLeader: true, TimeSpan.FromMinutes(1), Token);
 
         Assert.Null(await caller.PassTimeAsync(request.AsTask(), stepMs: 10));
         Assert.True(called.Meta.Refusals > 0);
@@ -47,6 +47,18 @@ public sealed class RangePlacementTests
         var refusal = await Assert.ThrowsAsync<PlacementUnavailableException>(() => PlaceAsync(called));
 
         Assert.Equal((false, "no node of range 5 is up (n1, n2, n3)"), (refusal.IsElsewhere, refusal.Message));
+    }
+
+    [Fact]
+    public async Task A_placement_does_not_wait_long_for_a_silent_meta_range()
+    {
+        var called = await StartAsync();
+        called.Meta.IsSilent = true;
+
+        var placing = PlaceAsync(called);
+        called.Time.Advance(TimeSpan.FromMilliseconds(200));
+
+        Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(() => placing.WaitAsync(Hanging.Limit, Token))).IsElsewhere);
     }
 
     private static async Task<FakeRanges> StartAsync(params string[] down)

@@ -296,6 +296,12 @@ public sealed class CoordinationTests
         Assert.Equal(Outcome.NotApplied, trio.Run(refusing.RunAsync(trio.Configuration, "node2")).Failure!.Outcome);
         Assert.Equal(["node2", "node1", "node3"], asked);
 
+        asked.Clear();
+        var behind = new WriteForwarding(_ => true, replica => Answer(
+            replica, EventualWriteResult.Failed(Failure.NotApplied(replica.Node == "node1" ? ErrorCode.RangeMoved : ErrorCode.Unavailable, "not now"))));
+        Assert.Equal(ErrorCode.RangeMoved, trio.Run(behind.RunAsync(trio.Configuration, "node9")).Failure!.Code);
+        Assert.Equal(["node1", "node2", "node3"], asked);
+
         Task<EventualWriteResult?> Answer(ReplicaDescriptor replica, EventualWriteResult? answer)
         {
             asked.Add(replica.Node);
@@ -334,6 +340,23 @@ public sealed class CoordinationTests
         Assert.Equal(["second"], EventualTrio.Values(trio.Read("node3", "k", EventualLevel.All)));
         var (_, conflict) = Assert.Single(trio.Replica("node1").GetConflicts(Lsn.Zero, 10));
         Assert.Equal("first"u8.ToArray(), Assert.Single(conflict.Losers).Value.ToArray());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_read_that_fails_tells_whether_its_configuration_is_old(bool isOld)
+    {
+        var trio = new EventualTrio();
+        if (isOld)
+            trio.Run(trio.Replica("node2").AdoptAsync(2));
+        else
+            trio.Isolate("node2");
+        var coordination = trio.NewRead("node1", EventualLevel.All);
+
+        var result = trio.Run(coordination.RunAsync("k"u8.ToArray(), TimeSpan.FromSeconds(2)));
+
+        Assert.Equal((ErrorCode.Unavailable, isOld), (result.Failure?.Code, coordination.IsOutdated));
     }
 
     [Fact]

@@ -96,8 +96,9 @@ internal sealed class EventualTrio
 
     public EventualReadResult Read(string node, string key, EventualLevel level) => Run(BeginRead(node, key, level));
 
-    public Task<EventualReadResult> BeginRead(string node, string key, EventualLevel level) =>
-        new ReadCoordination(Replica(node), node, new Links(this, node), Options, Clocks[node], Time, Configuration, level).RunAsync(Encoding.UTF8.GetBytes(key), TimeSpan.FromSeconds(2));
+    public Task<EventualReadResult> BeginRead(string node, string key, EventualLevel level) => NewRead(node, level).RunAsync(Encoding.UTF8.GetBytes(key), TimeSpan.FromSeconds(2));
+
+    public ReadCoordination NewRead(string node, EventualLevel level) => new(Replica(node), node, new Links(this, node), Options, Clocks[node], Time, Configuration, level);
 
     /// <summary>What a replica has of a key.</summary>
     public DottedSet StateAt(string node, string key)

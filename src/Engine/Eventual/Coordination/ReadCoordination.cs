@@ -28,6 +28,7 @@ public sealed class ReadCoordination
     private readonly TimeProvider _time;
     private readonly PartitionConfiguration _configuration;
     private readonly EventualLevel _level;
+    private volatile bool _isOutdated;
 
     /// <summary>Creates the coordination of a read.</summary>
     /// <param name="replica">This node's replica.</param>
@@ -60,6 +61,9 @@ public sealed class ReadCoordination
 
     /// <summary>Completes when all calls of the read have ended, perhaps long after its answer.</summary>
     public Task Ended { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Whether another replica refused because it knows a newer configuration.</summary>
+    public bool IsOutdated => _isOutdated;
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">The user's key.</param>
@@ -194,6 +198,8 @@ public sealed class ReadCoordination
                 {
                     _failed[replica.Id] = answer is null ? EventualReply.Timeout : EventualReply.Error;
                     _isOldConfiguration |= answer is { Outcome: EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica };
+                    if (answer is { Outcome: EventualOutcome.OldConfiguration })
+                        read._isOutdated = true;
                     return [];
                 }
 

@@ -22,6 +22,7 @@ public sealed class WriteForwarding(Func<string, bool> isReachable, Func<Replica
     /// <summary>Tries this node's replica first, if there is one, and then the others in order of preference.</summary>
     /// <param name="configuration">The partition's replicas.</param>
     /// <param name="node">This node.</param>
+    /// <returns>If all refuse, <see cref="ErrorCode.RangeMoved"/> goes before other refusals, because another attempt may mend it.</returns>
     public async Task<EventualWriteResult> RunAsync(PartitionConfiguration configuration, string node)
     {
         ArgumentNullException.ThrowIfNull(configuration);
@@ -30,9 +31,9 @@ public sealed class WriteForwarding(Func<string, bool> isReachable, Func<Replica
         {
             if (await put(replica) is { } result)
             {
-                if (result.Failure is not { Code: ErrorCode.Unavailable or ErrorCode.Overloaded, Outcome: Outcome.NotApplied })
+                if (result.Failure is not { Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.RangeMoved, Outcome: Outcome.NotApplied })
                     return result;
-                last = result;
+                last = last.Failure!.Code == ErrorCode.RangeMoved ? last : result;
             }
             else if (!EventualFaults.MintTwice)
             {
