@@ -34,6 +34,11 @@ internal sealed class EventualStore(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>
+    /// A refused request is not repeated with less time left than this, or than a quarter of its time. An attempt that the deadline cuts off has an unknown outcome.
+    /// </summary>
+    private static readonly TimeSpan LeastTimeToRepeat = TimeSpan.FromSeconds(1);
+
     public async ValueTask<EventualWriteResult> WriteAsync(
         string keyspace,
         EventualWrite write,
@@ -91,7 +96,7 @@ internal sealed class EventualStore(
     public async Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (partitions.Find(partition) is null)
-            await requests.TryRefreshAsync(timeout / 2, cancellationToken);
+            await meta.TryRefreshAsync(new TimeBudget(time, timeout).AtMost(RefreshPatience), cancellationToken);
         if (partitions.Find(partition) is not { } found)
         {
             return meta.Current?.FindRange(partition) is null
@@ -195,7 +200,8 @@ internal sealed class EventualStore(
         where T : IFailable<T>
     {
         var budget = new TimeBudget(time, timeout);
-        while (true)
+        Failure? refusal = null;
+        while (refusal is null || budget.Left > LeastTimeToRepeat || budget.Left > timeout / 4)
         {
             var (map, missing) = await FindKeyspaceAsync(keyspace, budget.Left, cancellationToken);
             if (missing is not null)
@@ -207,36 +213,35 @@ internal sealed class EventualStore(
                 var result = await attempt(partition, budget.Left);
                 if (result.Failure is not { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied } moved)
                     return result;
+                refusal = moved;
                 if (budget.Left <= Pause)
-                    return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, moved.Detail) with { RetryAfter = TimeSpan.FromSeconds(1) });
+                    break;
             }
 
             await Task.Delay(Pause, time, cancellationToken);
             await meta.TryRefreshAsync(budget.AtMost(RefreshPatience), cancellationToken);
         }
+
+        return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, refusal.Detail) with { RetryAfter = TimeSpan.FromSeconds(1) });
     }
 
     private async ValueTask<(KeyspaceMap? Map, Failure? Failure)> FindKeyspaceAsync(string keyspace, TimeSpan left, CancellationToken cancellationToken)
     {
         if (left <= TimeSpan.Zero)
             return (null, Failure.NotApplied(ErrorCode.Unavailable, "no time is left"));
-        var map = meta.Current?.FindActive(keyspace);
-        var isNew = true;
-        if (map is null)
+        try
         {
-            // The view may be older than the keyspace.
-            isNew = await requests.TryRefreshAsync(left, cancellationToken);
-            map = meta.Current?.FindActive(keyspace);
+            return await requests.FindKeyspaceAsync(keyspace, left, cancellationToken) switch
+            {
+                null => (null, Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'")),
+                { Keyspace.Family: KeyspaceFamily.Strong } => (null, Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is strong")),
+                var map => (map, null),
+            };
         }
-
-        return map switch
+        catch (GrainDbException exception)
         {
-            null when !isNew => (null, Failure.NotApplied(
-                ErrorCode.Unavailable, $"node {node.Name} does not know keyspace '{keyspace}' and cannot look it up, because the meta range does not answer")),
-            null => (null, Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'")),
-            { Keyspace.Family: KeyspaceFamily.Strong } => (null, Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is strong")),
-            _ => (map, null),
-        };
+            return (null, exception.Failure);
+        }
     }
 
     private string ServingRegion(EventualPartition partition) => partition.Configuration.Regions is null

@@ -46,7 +46,7 @@ internal sealed class KeyValueStore(
 
         // Another node may just have added the readers.
         if (options.Level == WriteLevel.Regions && view is not null && Route(view, keyspace, write.Key, out var known, out _) is null && CheckRegions(view, known!, options.Regions) is not null)
-            await requests.TryRefreshAsync(budget.Left, cancellationToken);
+            await requests.TryRefreshAsync(budget.Left / 2, cancellationToken);
         return fence.Confirm(await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken));
     }
 
