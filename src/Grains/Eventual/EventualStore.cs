@@ -35,7 +35,7 @@ internal sealed class EventualStore(
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A refused request is not repeated with less time left than this, or than a quarter of its time. An attempt that the deadline cuts off has an unknown outcome.
+    /// A refused request is repeated while it has more time left than this, or more than a quarter of its time. An attempt that the deadline cuts off has an unknown outcome.
     /// </summary>
     private static readonly TimeSpan LeastTimeToRepeat = TimeSpan.FromSeconds(1);
 
