@@ -2,7 +2,9 @@ using GrainDb.Client;
 
 namespace GrainDb.RateLimiter;
 
-/// <summary>Allows each address a number of calls within a window, which begins at its first call. All servers count together.</summary>
+/// <summary>
+/// Allows each address a number of calls within a window, which begins at its first call. All servers count together.
+/// </summary>
 internal sealed class RateLimit(RequestDelegate next, GrainDbClient db, int calls, TimeSpan window)
 {
     private readonly Keyspace<long> _counts = db.Keyspace<long>("default");
@@ -11,7 +13,10 @@ internal sealed class RateLimit(RequestDelegate next, GrainDbClient db, int call
     {
         // The first increment creates the key with its expiry, and later ones keep that. A refused call counts nothing.
         var key = $"limiter/{context.Connection.RemoteIpAddress}";
-        var call = await db.TransactAsync(new TransactionRequest().CheckAtMost(_counts, key, calls - 1).Increment(_counts, key, ttl: window), context.RequestAborted);
+        var call = await db.TransactAsync(
+            new TransactionRequest().CheckAtMost(_counts, key, calls - 1).Increment(_counts, key, ttl: window),
+            context.RequestAborted
+        );
         if (call.IsCommitted)
         {
             await next(context);

@@ -8,7 +8,8 @@ var app = builder.Build();
 app.UseFileServer();
 
 app.MapPost("/stock/{item}", async (Store store, string item, int add) =>
-    add > 0 ? Results.Ok(await store.RestockAsync(item, add)) : Results.BadRequest("add must be at least 1"));
+    add > 0 ? Results.Ok(await store.RestockAsync(item, add)) : Results.BadRequest("add must be at least 1")
+);
 
 app.MapGet("/stock", (Store store, HttpContext context) =>
 {
@@ -17,16 +18,19 @@ app.MapGet("/stock", (Store store, HttpContext context) =>
     return TypedResults.ServerSentEvents(store.FollowStockAsync(context.RequestAborted));
 });
 
-app.MapPut("/orders/{id}", async (Store store, string id, Order order) => order is not { Item.Length: > 0, Quantity: > 0 }
-    ? Results.BadRequest("an order needs an item, and a quantity of at least 1")
-    : await store.PlaceAsync(id, order) switch
-    {
-        Placement.Placed => Results.Created((string?)null, order),
-        Placement.PlacedBefore => Results.Ok(order),
-        Placement.SoldOut => Results.Conflict("sold out"),
-        _ => Results.UnprocessableEntity("another order has this id"),
-    });
+app.MapPut("/orders/{id}", async (Store store, string id, Order order) => order
+        is not { Item.Length: > 0, Quantity: > 0 }
+        ? Results.BadRequest("an order needs an item, and a quantity of at least 1")
+        : await store.PlaceAsync(id, order) switch
+        {
+            Placement.Placed => Results.Created((string?)null, order),
+            Placement.PlacedBefore => Results.Ok(order),
+            Placement.SoldOut => Results.Conflict("sold out"),
+            _ => Results.UnprocessableEntity("another order has this id"),
+        });
 
-app.MapGet("/orders/{id}", async (Store store, string id) => await store.FindAsync(id) is { } order ? Results.Ok(order) : Results.NotFound());
+app.MapGet("/orders/{id}", async (Store store, string id) =>
+    await store.FindAsync(id) is { } order ? Results.Ok(order) : Results.NotFound()
+);
 
 await app.RunAsync();

@@ -24,20 +24,26 @@ internal sealed class Store(GrainDbClient db)
     private readonly Keyspace<Order> _orders = db.Keyspace<Order>("default");
     private readonly Keyspace<long> _stock = db.Keyspace<long>("default");
 
-    public async Task<Stock> RestockAsync(string item, int quantity) => new(item, await _stock.IncrementAsync(StockPrefix + item, quantity));
+    public async Task<Stock> RestockAsync(string item, int quantity) =>
+        new(item, await _stock.IncrementAsync(StockPrefix + item, quantity));
 
     public async Task<Order?> FindAsync(string id) => (await _orders.GetAsync(OrderPrefix + id))?.Value;
 
-    /// <summary>Stores the order and takes its stock, or does neither. The buyer chooses the id, so an order that is sent twice is sold once.</summary>
+    /// <summary>
+    /// Stores the order and takes its stock, or does neither. The buyer chooses the id, so an order that is sent twice
+    /// is sold once.
+    /// </summary>
     public async Task<Placement> PlaceAsync(string id, Order order)
     {
         var (orderKey, stockKey) = (OrderPrefix + id, StockPrefix + order.Item);
-        var sale = await db.TransactAsync(new TransactionRequest()
-            .CheckExists(_orders, orderKey, exists: false)
-            .CheckAtLeast(_stock, stockKey, order.Quantity)
-            .Read(_orders, orderKey)
-            .Increment(_stock, stockKey, -order.Quantity)
-            .Put(_orders, orderKey, order));
+        var sale = await db.TransactAsync(
+            new TransactionRequest()
+                .CheckExists(_orders, orderKey, exists: false)
+                .CheckAtLeast(_stock, stockKey, order.Quantity)
+                .Read(_orders, orderKey)
+                .Increment(_stock, stockKey, -order.Quantity)
+                .Put(_orders, orderKey, order)
+        );
         if (sale.IsCommitted)
             return Placement.Placed;
         if (sale.Get(_orders, orderKey) is not { } earlier)
@@ -45,7 +51,9 @@ internal sealed class Store(GrainDbClient db)
         return earlier.Value == order ? Placement.PlacedBefore : Placement.IdTaken;
     }
 
-    /// <summary>The present stock and then every change. The watch begins at the scan's snapshot, so no sale falls between them.</summary>
+    /// <summary>
+    /// The present stock and then every change. The watch begins at the scan's snapshot, so no sale falls between them.
+    /// </summary>
     public async IAsyncEnumerable<Stock> FollowStockAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var scan = _stock.ScanAsync(KeyRange.Prefix(StockPrefix));

@@ -2,8 +2,11 @@ using GrainDb.Client;
 
 namespace GrainDb.Worker;
 
-/// <summary>Writes numbered reports. Of all workers, only the holder of the lock does, so no number is used twice.</summary>
-internal sealed partial class ReportWriter(GrainDbClient db, IConfiguration settings, ILogger<ReportWriter> logger) : BackgroundService
+/// <summary>
+/// Writes numbered reports. Of all workers, only the holder of the lock does, so no number is used twice.
+/// </summary>
+internal sealed partial class ReportWriter(GrainDbClient db, IConfiguration settings, ILogger<ReportWriter> logger)
+    : BackgroundService
 {
     private const string LatestReport = "worker/report";
 
@@ -25,17 +28,27 @@ internal sealed partial class ReportWriter(GrainDbClient db, IConfiguration sett
             {
                 LogFailed(exception.Message);
             }
-        }
-        while (await timer.WaitForNextTickAsync(stoppingToken));
+        } while (await timer.WaitForNextTickAsync(stoppingToken));
     }
 
-    private async Task WriteAsync(FencedLock reportLock, long fence, PeriodicTimer timer, CancellationToken stoppingToken)
+    private async Task WriteAsync(
+        FencedLock reportLock,
+        long fence,
+        PeriodicTimer timer,
+        CancellationToken stoppingToken
+    )
     {
         try
         {
             // The holder can count in memory, because no other worker writes.
             var number = (await _reports.GetAsync(LatestReport, stoppingToken))?.Value.Number ?? 0;
-            while (await reportLock.TryCommitAsync(fence, new TransactionRequest().Put(_reports, LatestReport, new Report(++number, fence)), stoppingToken))
+            while (
+                await reportLock.TryCommitAsync(
+                    fence,
+                    new TransactionRequest().Put(_reports, LatestReport, new Report(++number, fence)),
+                    stoppingToken
+                )
+            )
             {
                 LogWritten(number, fence);
                 await timer.WaitForNextTickAsync(stoppingToken);

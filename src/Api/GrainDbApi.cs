@@ -43,8 +43,9 @@ using Microsoft.Extensions.Options;
 namespace GrainDb.Api;
 
 /// <summary>
-/// The HTTP API of a cluster. It uses <see cref="IKeyValueStore"/>, <see cref="IEventualStore"/>, <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>,
-/// <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/> and <see cref="IClusterView"/>.
+/// The HTTP API of a cluster. It uses <see cref="IKeyValueStore"/>, <see cref="IEventualStore"/>,
+/// <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/>
+/// and <see cref="IClusterView"/>.
 /// </summary>
 public static class GrainDbApi
 {
@@ -52,8 +53,9 @@ public static class GrainDbApi
     public const string DocumentName = DocumentTransformer.DocumentName;
 
     /// <summary>
-    /// Registers the API and its limits on Kestrel. The host registers <see cref="IKeyValueStore"/>, <see cref="IEventualStore"/>,
-    /// <see cref="IEventualStates"/>, <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/>,
+    /// Registers the API and its limits on Kestrel. The host registers <see cref="IKeyValueStore"/>,
+    /// <see cref="IEventualStore"/>, <see cref="IEventualStates"/>, <see cref="ITransactionStore"/>,
+    /// <see cref="ISagaStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/>,
     /// <see cref="IKeyspaceDirectory"/> and <see cref="IClusterView"/> as singletons in the same container.
     /// </summary>
     public static IServiceCollection AddGrainDbApi(this IServiceCollection services, ApiOptions options)
@@ -96,12 +98,22 @@ public static class GrainDbApi
             json.SerializerOptions.NumberHandling = JsonNumberHandling.Strict;
             // The host uses these options too, so add converters only for our own types.
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<NodeState>(JsonNamingPolicy.CamelCase));
-            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationKind>(JsonNamingPolicy.CamelCase));
-            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<OperationState>(JsonNamingPolicy.CamelCase));
-            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobKind>(JsonNamingPolicy.CamelCase));
-            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<BackupJobState>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(
+                new JsonStringEnumConverter<OperationKind>(JsonNamingPolicy.CamelCase)
+            );
+            json.SerializerOptions.Converters.Add(
+                new JsonStringEnumConverter<OperationState>(JsonNamingPolicy.CamelCase)
+            );
+            json.SerializerOptions.Converters.Add(
+                new JsonStringEnumConverter<BackupJobKind>(JsonNamingPolicy.CamelCase)
+            );
+            json.SerializerOptions.Converters.Add(
+                new JsonStringEnumConverter<BackupJobState>(JsonNamingPolicy.CamelCase)
+            );
             json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaRole>(JsonNamingPolicy.CamelCase));
-            json.SerializerOptions.Converters.Add(new JsonStringEnumConverter<ReplicaState>(JsonNamingPolicy.CamelCase));
+            json.SerializerOptions.Converters.Add(
+                new JsonStringEnumConverter<ReplicaState>(JsonNamingPolicy.CamelCase)
+            );
         });
         services.AddOpenApi(DocumentName, openApi =>
         {
@@ -113,8 +125,8 @@ public static class GrainDbApi
     }
 
     /// <summary>
-    /// Maps all routes, and adds the API's middleware before routing. It writes errors of all later middleware as problem documents, and reads keys
-    /// from the raw request target. Call this before you add other middleware.
+    /// Maps all routes, and adds the API's middleware before routing. It writes errors of all later middleware as
+    /// problem documents, and reads keys from the raw request target. Call this before you add other middleware.
     /// </summary>
     public static WebApplication MapGrainDbApi(this WebApplication app)
     {
@@ -132,43 +144,75 @@ public static class GrainDbApi
 
         var services = app.Services;
         var routes = app.MapGroup("").WithCacheControl(Caching.NotStored);
-        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapKeys(
-            services.GetRequiredService<Operations>(),
-            services.GetRequiredService<KeysApi>(),
-            services.GetRequiredService<ScanApi>(),
-            services.GetRequiredService<HistoryApi>(),
-            services.GetRequiredService<BatchApi>());
-        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());
-        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapConflicts(services.GetRequiredService<Operations>(), services.GetRequiredService<ConflictsApi>());
-        routes.Needing(Permission.ScopedReader, Permission.ScopedWriter).MapWatch(services.GetRequiredService<WatchApi>());
-        routes.Needing(Permission.ScopedReader, Permission.ScopedReader).MapTransactions(
-            services.GetRequiredService<Operations>(),
-            services.GetRequiredService<TransactionsApi>(),
-            services.GetRequiredService<TransactionKeysApi>(),
-            services.GetRequiredService<TransactApi>());
-        routes.Needing(Permission.Reader, Permission.Operator).MapSagas(
-            services.GetRequiredService<Operations>(),
-            services.GetRequiredService<SagasApi>(),
-            services.GetRequiredService<SagaActionsApi>(),
-            services.GetRequiredService<SagaDefinitionsApi>(),
-            services.GetRequiredService<SagaEventsApi>());
-        routes.Needing(Permission.Reader, Permission.Writer)
-            .MapOrders(services.GetRequiredService<Operations>(), services.GetRequiredService<OrdersApi>(), services.GetRequiredService<StockApi>());
-        routes.Needing(Permission.ScopedReader, Permission.Operator).MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapKeys(
+                services.GetRequiredService<Operations>(),
+                services.GetRequiredService<KeysApi>(),
+                services.GetRequiredService<ScanApi>(),
+                services.GetRequiredService<HistoryApi>(),
+                services.GetRequiredService<BatchApi>()
+            );
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapConflicts(services.GetRequiredService<Operations>(), services.GetRequiredService<ConflictsApi>());
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapWatch(services.GetRequiredService<WatchApi>());
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedReader)
+            .MapTransactions(
+                services.GetRequiredService<Operations>(),
+                services.GetRequiredService<TransactionsApi>(),
+                services.GetRequiredService<TransactionKeysApi>(),
+                services.GetRequiredService<TransactApi>()
+            );
+        routes
+            .Needing(Permission.Reader, Permission.Operator)
+            .MapSagas(
+                services.GetRequiredService<Operations>(),
+                services.GetRequiredService<SagasApi>(),
+                services.GetRequiredService<SagaActionsApi>(),
+                services.GetRequiredService<SagaDefinitionsApi>(),
+                services.GetRequiredService<SagaEventsApi>()
+            );
+        routes
+            .Needing(Permission.Reader, Permission.Writer)
+            .MapOrders(
+                services.GetRequiredService<Operations>(),
+                services.GetRequiredService<OrdersApi>(),
+                services.GetRequiredService<StockApi>()
+            );
+        routes
+            .Needing(Permission.ScopedReader, Permission.Operator)
+            .MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
         routes.Needing(Permission.Reader, Permission.Operator).MapRing(services.GetRequiredService<RingApi>());
         routes.Needing(Permission.Reader, Permission.Operator).MapRanges(services.GetRequiredService<RangesApi>());
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
-        if (services.GetService<IClusterTopology>() is { } topology) // hosts that were written for earlier versions register none
+        // Hosts that were written for earlier versions register none.
+        if (services.GetService<IClusterTopology>() is { } topology)
         {
-            routes.Needing(Permission.Reader, Permission.Operator).MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
-            routes.Needing(Permission.Reader, Permission.Operator).MapKeyspacePlans(new KeyspacePlanApi(topology, services.GetRequiredService<ApiOptions>()));
+            routes
+                .Needing(Permission.Reader, Permission.Operator)
+                .MapTopology(new TopologyApi(topology, services.GetRequiredService<ApiOptions>()));
+            routes
+                .Needing(Permission.Reader, Permission.Operator)
+                .MapKeyspacePlans(new KeyspacePlanApi(topology, services.GetRequiredService<ApiOptions>()));
         }
 
         if (services.GetService<IRegions>() is { } regions)
             new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)
-            routes.MapAccess(new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()), new AuditApi(services.GetRequiredService<IAuditLog>()));
-        routes.MapJoinTokens(new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>()));
+            routes.MapAccess(
+                new ApiKeysApi(keys, services.GetRequiredService<TimeProvider>()),
+                new AuditApi(services.GetRequiredService<IAuditLog>())
+            );
+        routes.MapJoinTokens(
+            new JoinTokensApi(services.GetService<IJoinTokens>(), services.GetRequiredService<TimeProvider>())
+        );
         if (services.GetService<IBackups>() is { } backups)
             routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
         if (services.GetService<IFailover>() is { } failover)
@@ -178,15 +222,26 @@ public static class GrainDbApi
         return app;
     }
 
-    /// <summary>Sets the API's limits on Kestrel, before all other configuration, because an endpoint takes the defaults at the time of its declaration.</summary>
+    /// <summary>
+    /// Sets the API's limits on Kestrel, before all other configuration, because an endpoint takes the defaults at the
+    /// time of its declaration.
+    /// </summary>
     internal static void AddLimits(IServiceCollection services, ApiOptions options) =>
-        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<KestrelServerOptions>>(new ConfigureOptions<KestrelServerOptions>(kestrel =>
-        {
-            RequestLimits.Apply(kestrel, options);
-            RejectionDocuments.Apply(kestrel);
-        })));
+        services.Insert(
+            0,
+            ServiceDescriptor.Singleton<IConfigureOptions<KestrelServerOptions>>(
+                new ConfigureOptions<KestrelServerOptions>(kestrel =>
+                {
+                    RequestLimits.Apply(kestrel, options);
+                    RejectionDocuments.Apply(kestrel);
+                })
+            )
+        );
 
     /// <summary>Answers requests that the Kestrel of these services refuses with problem documents.</summary>
     internal static void ExplainRejections(IServiceProvider services) =>
-        RejectionDocuments.Subscribe(services.GetRequiredService<DiagnosticListener>(), services.GetRequiredService<ILogger<RejectionDocuments>>());
+        RejectionDocuments.Subscribe(
+            services.GetRequiredService<DiagnosticListener>(),
+            services.GetRequiredService<ILogger<RejectionDocuments>>()
+        );
 }

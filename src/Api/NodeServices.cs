@@ -20,9 +20,24 @@ internal static class NodeServices
     /// <summary>What the API finds in the container of the node.</summary>
     private static readonly Type[] FromNode =
     [
-        typeof(IKeyValueStore), typeof(IEventualStore), typeof(IEventualStates), typeof(ITransactionStore), typeof(ISagaStore), typeof(IOrderStore), typeof(IChangeFeed),
-        typeof(IKeyspaceCatalog), typeof(IKeyspaceDirectory), typeof(IClusterView), typeof(IClusterTopology), typeof(TimeProvider), typeof(ILoggerFactory),
-        typeof(IApiKeyStore), typeof(IAuditLog), typeof(IBackups), typeof(IFailover), typeof(IRegions),
+        typeof(IKeyValueStore),
+        typeof(IEventualStore),
+        typeof(IEventualStates),
+        typeof(ITransactionStore),
+        typeof(ISagaStore),
+        typeof(IOrderStore),
+        typeof(IChangeFeed),
+        typeof(IKeyspaceCatalog),
+        typeof(IKeyspaceDirectory),
+        typeof(IClusterView),
+        typeof(IClusterTopology),
+        typeof(TimeProvider),
+        typeof(ILoggerFactory),
+        typeof(IApiKeyStore),
+        typeof(IAuditLog),
+        typeof(IBackups),
+        typeof(IFailover),
+        typeof(IRegions),
     ];
 
     public static void AddServicesOfNode(this IServiceCollection services, IServiceProvider node)

@@ -17,20 +17,30 @@ public static class Verbs
     private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(2);
 
     /// <summary>One line for each verb, for <c>graindb --help</c>.</summary>
-    public static string Summary => string.Join('\n', All().Select(verb => $"    {verb.Name,-22}{verb.Description!.Split('\n')[0]}"));
+    public static string Summary =>
+        string.Join('\n', All().Select(verb => $"    {verb.Name, -22}{verb.Description!.Split('\n')[0]}"));
 
-    /// <summary>Whether the arguments begin with a verb, or with an option that all verbs have. Else they are for the server.</summary>
+    /// <summary>
+    /// Whether the arguments begin with a verb, or with an option that all verbs have. Else they are for the server.
+    /// </summary>
     public static bool Match(IReadOnlyList<string> args) =>
-        args is [var first, ..] && (first.StartsWith('-') ? CommonOptions.Has(first) : All().Any(verb => verb.Name == first));
+        args is [var first, ..]
+        && (first.StartsWith('-') ? CommonOptions.Has(first) : All().Any(verb => verb.Name == first));
 
     /// <summary>Runs a verb on the streams of this process, and returns its exit code.</summary>
-    public static Task<int> RunAsync(IReadOnlyList<string> args) => RunAsync(args, Shell.OfProcess(), TimeToStop, CancellationToken.None);
+    public static Task<int> RunAsync(IReadOnlyList<string> args) =>
+        RunAsync(args, Shell.OfProcess(), TimeToStop, CancellationToken.None);
 
     /// <param name="args">The command line.</param>
     /// <param name="shell">Streams and variables.</param>
     /// <param name="timeToStop">Null to leave the signals of the process alone.</param>
     /// <param name="cancellationToken">Acts like Ctrl+C.</param>
-    internal static async Task<int> RunAsync(IReadOnlyList<string> args, Shell shell, TimeSpan? timeToStop, CancellationToken cancellationToken)
+    internal static async Task<int> RunAsync(
+        IReadOnlyList<string> args,
+        Shell shell,
+        TimeSpan? timeToStop,
+        CancellationToken cancellationToken
+    )
     {
         var root = new Command("graindb") { new System.CommandLine.Help.HelpOption() };
         var common = new CommonOptions(root);
@@ -39,7 +49,10 @@ public static class Verbs
         Bind(root, common, shell);
 
         // Without a replacer, @ada is a key and not a file of arguments.
-        var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false });
+        var parsed = root.Parse(
+            args,
+            new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false }
+        );
         if (FindMistake(parsed) is { } mistake)
         {
             shell.Errors.WriteLine($"graindb: {Shown.Line(mistake)} --help shows the command line.");
@@ -47,39 +60,70 @@ public static class Verbs
         }
 
         await using var help = new StreamWriter(shell.Output, leaveOpen: true);
-        return await parsed.InvokeAsync(new() { Output = help, Error = shell.Errors, ProcessTerminationTimeout = timeToStop }, cancellationToken);
+        return await parsed.InvokeAsync(
+            new()
+            {
+                Output = help,
+                Error = shell.Errors,
+                ProcessTerminationTimeout = timeToStop,
+            },
+            cancellationToken
+        );
     }
 
-    /// <summary>All verbs, in the order of the help. A plain <see cref="Command"/> groups verbs below one word.</summary>
+    /// <summary>
+    /// All verbs, in the order of the help. A plain <see cref="Command"/> groups verbs below one word.
+    /// </summary>
     internal static Command[] All() =>
-    [
-        new GetVerb(),
-        new PutVerb(),
-        new DeleteVerb(),
-        new ScanVerb(),
-        new ImportVerb(),
-        new ExportVerb(),
-        new WatchVerb(),
-        new HistoryVerb(),
-        new TransactVerb(),
-        new StatusVerb(),
-        new RingVerb(),
-        new RegionsVerb(),
-        new FailoverVerb(),
-        new PlanVerb(),
-        new DrainVerb(),
-        new Command("keyspace", "Create keyspaces, and choose their regions.\nExample: graindb keyspace create orders") { new CreateKeyspaceVerb(), new MoveKeyspaceVerb() },
-        new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list") { new CreateKeyVerb(), new ListKeysVerb(), new RevokeKeyVerb(), new AuditVerb() },
-        new Command("tokens", "Manage the tokens with which nodes join.\nExample: graindb tokens list") { new CreateTokenVerb(), new ListTokensVerb(), new RevokeTokenVerb() },
-        new BackupVerb(),
-        new RestoreVerb(),
-    ];
+        [
+            new GetVerb(),
+            new PutVerb(),
+            new DeleteVerb(),
+            new ScanVerb(),
+            new ImportVerb(),
+            new ExportVerb(),
+            new WatchVerb(),
+            new HistoryVerb(),
+            new TransactVerb(),
+            new StatusVerb(),
+            new RingVerb(),
+            new RegionsVerb(),
+            new FailoverVerb(),
+            new PlanVerb(),
+            new DrainVerb(),
+            new Command(
+                "keyspace",
+                "Create keyspaces, and choose their regions.\nExample: graindb keyspace create orders"
+            )
+            {
+                new CreateKeyspaceVerb(),
+                new MoveKeyspaceVerb(),
+            },
+            new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list")
+            {
+                new CreateKeyVerb(),
+                new ListKeysVerb(),
+                new RevokeKeyVerb(),
+                new AuditVerb(),
+            },
+            new Command("tokens", "Manage the tokens with which nodes join.\nExample: graindb tokens list")
+            {
+                new CreateTokenVerb(),
+                new ListTokensVerb(),
+                new RevokeTokenVerb(),
+            },
+            new BackupVerb(),
+            new RestoreVerb(),
+        ];
 
     private static void Bind(Command command, CommonOptions common, Shell shell)
     {
         // On another thread, so that Ctrl+C also ends a verb that blocks on its input.
         if (command is Verb verb)
-            verb.SetAction((parsed, token) => Task.Run(() => verb.ExecuteAsync(parsed, common, shell, token), CancellationToken.None));
+            verb.SetAction(
+                (parsed, token) =>
+                    Task.Run(() => verb.ExecuteAsync(parsed, common, shell, token), CancellationToken.None)
+            );
         foreach (var below in command.Subcommands)
             Bind(below, common, shell);
     }
@@ -87,10 +131,17 @@ public static class Verbs
     private static string? FindMistake(ParseResult parsed)
     {
         // The parser takes an unknown option for an argument: `put color --if-absnet` would store the typo.
-        var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToList();
-        var unknown = parsed.Tokens
-            .TakeWhile(token => token.Type != TokenType.DoubleDash)
-            .FirstOrDefault(token => token.Value is ['-', var second, ..] && !char.IsAsciiDigit(second) && arguments.Exists(argument => ReferenceEquals(argument, token)));
+        var arguments = parsed
+            .CommandResult.Children.OfType<ArgumentResult>()
+            .SelectMany(argument => argument.Tokens)
+            .ToList();
+        var unknown = parsed
+            .Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
+            .FirstOrDefault(token =>
+                token.Value is ['-', var second, ..]
+                && !char.IsAsciiDigit(second)
+                && arguments.Exists(argument => ReferenceEquals(argument, token))
+            );
         if (unknown is not null)
             return $"Unknown option '{unknown.Value}'. If it is a key or a value, put -- before it.";
         return parsed.Errors is [var first, ..] ? first.Message : null;

@@ -1,7 +1,8 @@
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace of counters (policy <c>crdt:counter</c>). Any number of clients can increment a counter at once, and each increment counts once.
+/// An eventual keyspace of counters (policy <c>crdt:counter</c>). Any number of clients can increment a counter at
+/// once, and each increment counts once.
 /// </summary>
 public sealed class CounterKeyspace
 {
@@ -19,20 +20,31 @@ public sealed class CounterKeyspace
     /// <summary>Adds to a counter.</summary>
     /// <param name="key">The counter.</param>
     /// <param name="by">What to add; can be negative.</param>
-    /// <param name="idempotencyKey">However often you increment with the same key within 24 hours, it counts once. By default every call counts.</param>
+    /// <param name="idempotencyKey">
+    /// However often you increment with the same key within 24 hours, it counts once. By default every call counts.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="GrainDbException">The increment failed. One replica takes all increments of a key, so that each counts once; they fail while its node is down.</exception>
-    public Task IncrementAsync(Key key, long by = 1, string? idempotencyKey = null, CancellationToken cancellationToken = default) =>
-        _calls.ChangeAsync(key, "increment", json => json.WriteNumberValue(by), cancellationToken, idempotencyKey);
+    /// <exception cref="GrainDbException">
+    /// The increment failed. One replica takes all increments of a key, so that each counts once; they fail while its
+    /// node is down.
+    /// </exception>
+    public Task IncrementAsync(
+        Key key,
+        long by = 1,
+        string? idempotencyKey = null,
+        CancellationToken cancellationToken = default
+    ) => _calls.ChangeAsync(key, "increment", json => json.WriteNumberValue(by), cancellationToken, idempotencyKey);
 
     /// <summary>Reads a counter.</summary>
     /// <param name="key">The counter.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The sum of all increments; 0 if there are none.</returns>
-    public async Task<long> GetAsync(Key key, CancellationToken cancellationToken = default) => (await _calls.ReadAsync(key, cancellationToken))?.Value.GetInt64() ?? 0;
+    public async Task<long> GetAsync(Key key, CancellationToken cancellationToken = default) =>
+        (await _calls.ReadAsync(key, cancellationToken))?.Value.GetInt64() ?? 0;
 
     /// <summary>Deletes a counter. What others write at the same time can stay.</summary>
     /// <param name="key">The counter.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) => _calls.DeleteAsync(key, cancellationToken);
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
+        _calls.DeleteAsync(key, cancellationToken);
 }

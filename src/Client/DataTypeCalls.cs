@@ -15,7 +15,10 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
 
     private const string Route = "/v1/crdt";
 
-    public string Keyspace { get; } = string.IsNullOrEmpty(Keyspace) ? throw new ArgumentException("The keyspace has no name.", nameof(Keyspace)) : Keyspace;
+    public string Keyspace { get; } =
+        string.IsNullOrEmpty(Keyspace)
+            ? throw new ArgumentException("The keyspace has no name.", nameof(Keyspace))
+            : Keyspace;
 
     /// <summary>Null for the default of the keyspace.</summary>
     public EventualLevel? Level { get; init; }
@@ -23,14 +26,28 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
     /// <returns>Null if the key does not exist.</returns>
     public async Task<DataTypeDocument?> ReadAsync(Key key, CancellationToken cancellationToken)
     {
-        var answer = await Transport.SendAsync(Call.Harmless(HttpMethod.Get, key.PathBelow(Route, Keyspace)).At(Level).Named("get", Keyspace), cancellationToken);
+        var answer = await Transport.SendAsync(
+            Call.Harmless(HttpMethod.Get, key.PathBelow(Route, Keyspace)).At(Level).Named("get", Keyspace),
+            cancellationToken
+        );
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return null;
         var document = answer.Read(WireJson.Default.DataTypeDocument);
-        return document.Type == Type ? document : throw new InvalidOperationException($"The keyspace {Keyspace} has the data type {document.Type}, not {Type}.");
+        return document.Type == Type
+            ? document
+            : throw new InvalidOperationException(
+                $"The keyspace {Keyspace} has the data type {document.Type}, not {Type}."
+            );
     }
 
-    public Task ChangeAsync(Key key, string operation, Action<Utf8JsonWriter> writeOperand, CancellationToken cancellationToken, string? idempotencyKey = null, string? context = null)
+    public Task ChangeAsync(
+        Key key,
+        string operation,
+        Action<Utf8JsonWriter> writeOperand,
+        CancellationToken cancellationToken,
+        string? idempotencyKey = null,
+        string? context = null
+    )
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
@@ -41,10 +58,20 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
             json.WriteEndObject();
         }
 
-        return WriteAsync(operation, HttpMethod.Post, key.PathBelow(Route, Keyspace), body.WrittenMemory, idempotencyKey, context, cancellationToken);
+        return WriteAsync(
+            operation,
+            HttpMethod.Post,
+            key.PathBelow(Route, Keyspace),
+            body.WrittenMemory,
+            idempotencyKey,
+            context,
+            cancellationToken
+        );
     }
 
-    /// <summary>Reads first: without a context, a replica that lags would not remove what the caller has just written.</summary>
+    /// <summary>
+    /// Reads first: without a context, a replica that lags would not remove what the caller has just written.
+    /// </summary>
     public async Task RemoveAsync(Key key, string[] names, CancellationToken cancellationToken)
     {
         if (names.Length > 0 && await ReadAsync(key, cancellationToken) is { } found)
@@ -55,13 +82,38 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
     public async Task DeleteAsync(Key key, CancellationToken cancellationToken)
     {
         if (await ReadAsync(key, cancellationToken) is { } found)
-            await WriteAsync("delete", HttpMethod.Delete, key.PathBelow("/v1/kv", Keyspace), body: null, idempotencyKey: null, found.Context, cancellationToken);
+            await WriteAsync(
+                "delete",
+                HttpMethod.Delete,
+                key.PathBelow("/v1/kv", Keyspace),
+                body: null,
+                idempotencyKey: null,
+                found.Context,
+                cancellationToken
+            );
     }
 
-    private async Task WriteAsync(string operation, HttpMethod method, string path, ReadOnlyMemory<byte>? body, string? idempotencyKey, string? context, CancellationToken cancellationToken)
+    private async Task WriteAsync(
+        string operation,
+        HttpMethod method,
+        string path,
+        ReadOnlyMemory<byte>? body,
+        string? idempotencyKey,
+        string? context,
+        CancellationToken cancellationToken
+    )
     {
-        // An idempotency key needs one certain replica. Only counters pay that price, because they would count a repetition.
-        var call = Type == Counter ? Call.Write(method, path, idempotencyKey, body, "application/json") : Call.WriteAgain(method, path, body, "application/json");
-        (await Transport.SendAsync(call.At(Level).With(Call.ContextHeader, context).Named(operation, Keyspace), cancellationToken)).Require();
+        // An idempotency key needs one certain replica. Only counters pay that price, because they would count a
+        // repetition.
+        var call =
+            Type == Counter
+                ? Call.Write(method, path, idempotencyKey, body, "application/json")
+                : Call.WriteAgain(method, path, body, "application/json");
+        (
+            await Transport.SendAsync(
+                call.At(Level).With(Call.ContextHeader, context).Named(operation, Keyspace),
+                cancellationToken
+            )
+        ).Require();
     }
 }

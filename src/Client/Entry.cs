@@ -4,7 +4,10 @@ namespace GrainDb.Client;
 /// <typeparam name="T">Type of the value.</typeparam>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
-/// <param name="Version">The version, for <see cref="Keyspace{T}.TryUpdateAsync"/>. Empty for a value that the reading transaction wrote itself.</param>
+/// <param name="Version">
+/// The version, for <see cref="Keyspace{T}.TryUpdateAsync"/>. Empty for a value that the reading transaction wrote
+/// itself.
+/// </param>
 /// <param name="ExpiresAt">When the key disappears; null for never.</param>
 public sealed record Entry<T>(Key Key, T Value, string Version, DateTimeOffset? ExpiresAt);
 
@@ -15,7 +18,13 @@ public sealed record Entry<T>(Key Key, T Value, string Version, DateTimeOffset? 
 /// <param name="IsDeleted">Whether this version deleted the key. It then has no value.</param>
 /// <param name="Value">The value.</param>
 /// <param name="ExpiresAt">When the key was to disappear; null for never.</param>
-public sealed record HistoricVersion<T>(string Version, DateTimeOffset Time, bool IsDeleted, T? Value, DateTimeOffset? ExpiresAt);
+public sealed record HistoricVersion<T>(
+    string Version,
+    DateTimeOffset Time,
+    bool IsDeleted,
+    T? Value,
+    DateTimeOffset? ExpiresAt
+);
 
 /// <summary>A change of a key.</summary>
 /// <typeparam name="T">Type of the value.</typeparam>
@@ -26,4 +35,12 @@ public sealed record HistoricVersion<T>(string Version, DateTimeOffset Time, boo
 /// <param name="PreviousVersion">The version that it replaced; null when the key did not exist.</param>
 /// <param name="ExpiresAt">When the key disappears, which is no change of its own; null for never.</param>
 /// <param name="Cursor">Where <see cref="Keyspace{T}.WatchAsync"/> can continue after this change.</param>
-public sealed record Change<T>(Key Key, bool IsDeleted, T? Value, string Version, string? PreviousVersion, DateTimeOffset? ExpiresAt, string Cursor);
+public sealed record Change<T>(
+    Key Key,
+    bool IsDeleted,
+    T? Value,
+    string Version,
+    string? PreviousVersion,
+    DateTimeOffset? ExpiresAt,
+    string Cursor
+);

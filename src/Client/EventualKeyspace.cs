@@ -5,8 +5,9 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace: it takes writes while any replica of a key is up, and keeps values that were written at the same time side by side, or decides by its policy.
-/// It is thread-safe. All methods throw a <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
+/// An eventual keyspace: it takes writes while any replica of a key is up, and keeps values that were written at the
+/// same time side by side, or decides by its policy. It is thread-safe. All methods throw a
+/// <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class EventualKeyspace<T>
@@ -42,17 +43,32 @@ public sealed class EventualKeyspace<T>
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
         return answer.Require().Status == HttpStatusCode.MultipleChoices
-            ? new([.. answer.Read(WireJson.Default.SiblingsDocument).Siblings.Select(row => _format.Read(row.ReadValue()))], context)
+            ? new(
+                [
+                    .. answer
+                        .Read(WireJson.Default.SiblingsDocument)
+                        .Siblings.Select(row => _format.Read(row.ReadValue())),
+                ],
+                context
+            )
             : new([_format.Read(new Blob(answer.Body, answer.MediaType))], context);
     }
 
     /// <summary>Stores a value. It replaces the values that its context stands for, and nothing else.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="context">Of the last read of the key. Null if you know none: the value then stands beside those that are there.</param>
+    /// <param name="context">
+    /// Of the last read of the key. Null if you know none: the value then stands beside those that are there.
+    /// </param>
     /// <param name="ttl">The value disappears this long after the write: 1 s to 3 650 days. Null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task PutAsync(Key key, T value, string? context, TimeSpan? ttl = null, CancellationToken cancellationToken = default)
+    public async Task PutAsync(
+        Key key,
+        T value,
+        string? context,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
     {
         var blob = _format.Write(value);
         var call = Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType);
@@ -64,14 +80,27 @@ public sealed class EventualKeyspace<T>
     /// <param name="context">Of the last read of the key. Null to delete whatever the nearest replica knows.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task DeleteAsync(Key key, string? context, CancellationToken cancellationToken = default) =>
-        (await SendAsync("delete", Call.WriteAgain(HttpMethod.Delete, PathOf(key)).With(Call.ContextHeader, context), cancellationToken)).Require();
+        (
+            await SendAsync(
+                "delete",
+                Call.WriteAgain(HttpMethod.Delete, PathOf(key)).With(Call.ContextHeader, context),
+                cancellationToken
+            )
+        ).Require();
 
-    /// <summary>Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update gets both values.</summary>
+    /// <summary>
+    /// Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update
+    /// gets both values.
+    /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="merge">Makes the new value of those that are there: none, one or several.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new value.</returns>
-    public async Task<T> UpdateAsync(Key key, Func<IReadOnlyList<T>, T> merge, CancellationToken cancellationToken = default)
+    public async Task<T> UpdateAsync(
+        Key key,
+        Func<IReadOnlyList<T>, T> merge,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(merge);
         var found = await GetAsync(key, cancellationToken);
@@ -82,5 +111,6 @@ public sealed class EventualKeyspace<T>
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
 
-    private Task<Answer> SendAsync(string operation, Call call, CancellationToken cancellationToken) => _transport.SendAsync(call.At(_level).Named(operation, Name), cancellationToken);
+    private Task<Answer> SendAsync(string operation, Call call, CancellationToken cancellationToken) =>
+        _transport.SendAsync(call.At(_level).Named(operation, Name), cancellationToken);
 }

@@ -9,22 +9,28 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// A GrainDb database over HTTP. Make one and use it everywhere: it is thread-safe and keeps its connections. A request that fails is sent again, to another
-/// endpoint if there is one. Writes of strong keyspaces and increments of counters still take effect once. Other writes of eventual keyspaces can take effect
-/// twice: the first attempt can appear after a later write or removal.
+/// A GrainDb database over HTTP. Make one and use it everywhere: it is thread-safe and keeps its connections. A request
+/// that fails is sent again, to another endpoint if there is one. Writes of strong keyspaces and increments of counters
+/// still take effect once. Other writes of eventual keyspaces can take effect twice: the first attempt can appear after
+/// a later write or removal.
 /// </summary>
 public sealed class GrainDbClient : IDisposable
 {
-    /// <summary>Name of the client's meter and of its source of spans, for OpenTelemetry's <c>AddMeter</c> and <c>AddSource</c>.</summary>
+    /// <summary>
+    /// Name of the client's meter and of its source of spans, for OpenTelemetry's <c>AddMeter</c> and <c>AddSource</c>.
+    /// </summary>
     public const string TelemetryName = "GrainDb.Client";
 
     private const string TransactionOperation = "transaction";
-    private const string NeedsReflection = "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
+    private const string NeedsReflection =
+        "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
 
     /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>After this time a connection is replaced, so that a name that leads elsewhere by now is noticed.</summary>
+    /// <summary>
+    /// After this time a connection is replaced, so that a name that leads elsewhere by now is noticed.
+    /// </summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
     private static readonly BlobFormat Blobs = new();
@@ -32,20 +38,19 @@ public sealed class GrainDbClient : IDisposable
     private readonly Transport _transport;
 
     /// <summary>Connects to a database.</summary>
-    /// <param name="connectionString">Addresses of nodes, such as <c>http://localhost:8080</c>, and <see cref="GrainDbClientOptions.Parse">other settings</see>.</param>
+    /// <param name="connectionString">
+    /// Addresses of nodes, such as <c>http://localhost:8080</c>, and <see cref="GrainDbClientOptions.Parse">other
+    /// settings</see>.
+    /// </param>
     /// <exception cref="ArgumentException">An address or a setting is wrong.</exception>
     public GrainDbClient(string connectionString)
-        : this(GrainDbClientOptions.Parse(connectionString))
-    {
-    }
+        : this(GrainDbClientOptions.Parse(connectionString)) { }
 
     /// <summary>Connects to a database.</summary>
     /// <param name="options">The endpoints, and other settings.</param>
     /// <exception cref="ArgumentException">An option is wrong.</exception>
     public GrainDbClient(GrainDbClientOptions options)
-        : this(new Transport(GrainDbClientOptions.Check(options), CreateHandler(options), TimeProvider.System))
-    {
-    }
+        : this(new Transport(GrainDbClientOptions.Check(options), CreateHandler(options), TimeProvider.System)) { }
 
     internal GrainDbClient(Transport transport)
     {
@@ -63,7 +68,9 @@ public sealed class GrainDbClient : IDisposable
     /// <summary>A keyspace whose values are stored as JSON.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
-    /// <param name="type">Describes the type, such as <c>ShopJson.Default.Order</c> of your <see cref="JsonSerializerContext"/>.</param>
+    /// <param name="type">
+    /// Describes the type, such as <c>ShopJson.Default.Order</c> of your <see cref="JsonSerializerContext"/>.
+    /// </param>
     public Keyspace<T> Keyspace<T>(string name, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
@@ -78,11 +85,20 @@ public sealed class GrainDbClient : IDisposable
     public Keyspace<T> Keyspace<T>(string name, JsonSerializerContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        return Keyspace(name, (JsonTypeInfo<T>?)context.GetTypeInfo(typeof(T))
-            ?? throw new ArgumentException($"{context.GetType().Name} does not describe {typeof(T).Name}; add [JsonSerializable(typeof({typeof(T).Name}))] to it.", nameof(context)));
+        return Keyspace(
+            name,
+            (JsonTypeInfo<T>?)context.GetTypeInfo(typeof(T))
+                ?? throw new ArgumentException(
+                    $"{context.GetType().Name} does not describe {typeof(T).Name}; "
+                        + $"add [JsonSerializable(typeof({typeof(T).Name}))] to it.",
+                    nameof(context)
+                )
+        );
     }
 
-    /// <summary>A keyspace whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <summary>
+    /// A keyspace whose values are stored as JSON. It finds their members by reflection, and names them in camel case.
+    /// </summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -103,7 +119,10 @@ public sealed class GrainDbClient : IDisposable
         return new(_transport, name, new JsonFormat<T>(type));
     }
 
-    /// <summary>An eventual keyspace whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <summary>
+    /// An eventual keyspace whose values are stored as JSON. It finds their members by reflection, and names them in
+    /// camel case.
+    /// </summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -124,7 +143,10 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="type">Describes the type.</param>
     public MapKeyspace<T> Maps<T>(string name, JsonTypeInfo<T> type) => new(new(_transport, name, "lwwmap"), type);
 
-    /// <summary>An eventual keyspace of maps whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <summary>
+    /// An eventual keyspace of maps whose values are stored as JSON. It finds their members by reflection, and names
+    /// them in camel case.
+    /// </summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -135,30 +157,55 @@ public sealed class GrainDbClient : IDisposable
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     /// <param name="type">Describes the type.</param>
-    public RegisterKeyspace<T> Registers<T>(string name, JsonTypeInfo<T> type) => new(new(_transport, name, "register"), type);
+    public RegisterKeyspace<T> Registers<T>(string name, JsonTypeInfo<T> type) =>
+        new(new(_transport, name, "register"), type);
 
-    /// <summary>An eventual keyspace of registers whose values are stored as JSON. It finds their members by reflection, and names them in camel case.</summary>
+    /// <summary>
+    /// An eventual keyspace of registers whose values are stored as JSON. It finds their members by reflection, and
+    /// names them in camel case.
+    /// </summary>
     /// <typeparam name="T">Type of the values.</typeparam>
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public RegisterKeyspace<T> Registers<T>(string name) => Registers(name, Reflect<T>());
 
-    /// <summary>Creates a keyspace with the default settings of its kind. One that exists with this kind keeps its settings, so a program can call this at every start.</summary>
+    /// <summary>
+    /// Creates a keyspace with the default settings of its kind. One that exists with this kind keeps its settings, so
+    /// a program can call this at every start.
+    /// </summary>
     /// <param name="name">Its name.</param>
     /// <param name="kind">What it stores. This cannot change later.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.</exception>
-    public Task CreateKeyspaceAsync(string name, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default) =>
-        CreateKeyspaceInAsync(name, [], kind, cancellationToken);
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
+    /// </exception>
+    public Task CreateKeyspaceAsync(
+        string name,
+        KeyspaceKind kind = KeyspaceKind.Strong,
+        CancellationToken cancellationToken = default
+    ) => CreateKeyspaceInAsync(name, [], kind, cancellationToken);
 
-    /// <summary>Creates a keyspace in some regions of the database. One that exists with this kind keeps its settings and its regions.</summary>
+    /// <summary>
+    /// Creates a keyspace in some regions of the database. One that exists with this kind keeps its settings and its
+    /// regions.
+    /// </summary>
     /// <param name="name">Its name.</param>
-    /// <param name="regions">Of a strong keyspace: its home, and then the regions with readers. Of an eventual one: the regions that hold its keys. Empty to name none.</param>
+    /// <param name="regions">
+    /// Of a strong keyspace: its home, and then the regions with readers. Of an eventual one: the regions that hold its
+    /// keys. Empty to name none.
+    /// </param>
     /// <param name="kind">What it stores. This cannot change later.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="GrainDbException">It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.</exception>
-    public async Task CreateKeyspaceInAsync(string name, IReadOnlyList<string> regions, KeyspaceKind kind = KeyspaceKind.Strong, CancellationToken cancellationToken = default)
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
+    /// </exception>
+    public async Task CreateKeyspaceInAsync(
+        string name,
+        IReadOnlyList<string> regions,
+        KeyspaceKind kind = KeyspaceKind.Strong,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -174,13 +221,24 @@ public sealed class GrainDbClient : IDisposable
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         };
         var body = KeyspaceRequest.Write(policy, regions);
-        var call = Call.Write(HttpMethod.Put, $"/v1/keyspaces/{Uri.EscapeDataString(name)}", body: body, mediaType: "application/json");
+        var call = Call.Write(
+            HttpMethod.Put,
+            $"/v1/keyspaces/{Uri.EscapeDataString(name)}",
+            body: body,
+            mediaType: "application/json"
+        );
         var answer = await _transport.SendAsync(call.Named("create", name), cancellationToken);
         if (answer.Failure?.Code == Failure.KeyspaceExists)
         {
             // The server also refuses if only settings differ, which an operator may have changed.
-            var existing = await _transport.SendAsync(Call.Harmless(HttpMethod.Get, call.Path).Named("describe", name), cancellationToken);
-            if (existing.Read(WireJson.Default.KeyspaceDocument) == new KeyspaceDocument(policy is null ? "strong" : "eventual", policy))
+            var existing = await _transport.SendAsync(
+                Call.Harmless(HttpMethod.Get, call.Path).Named("describe", name),
+                cancellationToken
+            );
+            if (
+                existing.Read(WireJson.Default.KeyspaceDocument)
+                == new KeyspaceDocument(policy is null ? "strong" : "eventual", policy)
+            )
                 return;
         }
 
@@ -189,24 +247,40 @@ public sealed class GrainDbClient : IDisposable
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
-    /// Runs an interactive transaction: reads and writes of any keys that take effect together. After a conflict with another one <b>the whole delegate runs again</b>,
-    /// because its reads may have changed. So it should do nothing else that lasts. If it throws, nothing is written.
+    /// Runs an interactive transaction: reads and writes of any keys that take effect together. After a conflict with
+    /// another one <b>the whole delegate runs again</b>, because its reads may have changed. So it should do nothing
+    /// else that lasts. If it throws, nothing is written.
     /// </summary>
     /// <typeparam name="T">Type of the result.</typeparam>
     /// <param name="work">What to do in the transaction.</param>
     /// <param name="options">How it runs.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>What the delegate returned in the attempt that was committed.</returns>
-    /// <exception cref="GrainDbException">It met conflicts until its time limit, or failed. Its outcome says whether it is committed.</exception>
-    public async Task<T> TransactAsync<T>(Func<Transaction, Task<T>> work, TransactionOptions? options = null, CancellationToken cancellationToken = default)
+    /// <exception cref="GrainDbException">
+    /// It met conflicts until its time limit, or failed. Its outcome says whether it is committed.
+    /// </exception>
+    public async Task<T> TransactAsync<T>(
+        Func<Transaction, Task<T>> work,
+        TransactionOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         options ??= new TransactionOptions();
-        return await ClientInstruments.ObserveAsync(TransactionOperation, keyspace: null, () => RepeatAsync(work, options, cancellationToken), _ => null);
+        return await ClientInstruments.ObserveAsync(
+            TransactionOperation,
+            keyspace: null,
+            () => RepeatAsync(work, options, cancellationToken),
+            _ => null
+        );
     }
 
     /// <inheritdoc cref="TransactAsync{T}(Func{Transaction, Task{T}}, TransactionOptions, CancellationToken)"/>
-    public Task TransactAsync(Func<Transaction, Task> work, TransactionOptions? options = null, CancellationToken cancellationToken = default)
+    public Task TransactAsync(
+        Func<Transaction, Task> work,
+        TransactionOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         return TransactAsync(
@@ -216,15 +290,21 @@ public sealed class GrainDbClient : IDisposable
                 return true;
             },
             options,
-            cancellationToken);
+            cancellationToken
+        );
     }
 
-    /// <summary>Runs a whole transaction in one request. That is faster than an interactive one, and meets fewer conflicts.</summary>
+    /// <summary>
+    /// Runs a whole transaction in one request. That is faster than an interactive one, and meets fewer conflicts.
+    /// </summary>
     /// <param name="request">What to check, read and write.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>What was read, and whether the checks held.</returns>
     /// <exception cref="GrainDbException">It failed. Its outcome says whether it is committed.</exception>
-    public Task<TransactionResult> TransactAsync(TransactionRequest request, CancellationToken cancellationToken = default)
+    public Task<TransactionResult> TransactAsync(
+        TransactionRequest request,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(request);
         return request.SendAsync(_transport, cancellationToken);
@@ -238,7 +318,11 @@ public sealed class GrainDbClient : IDisposable
     [RequiresDynamicCode(NeedsReflection)]
     private static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
 
-    private async Task<T> RepeatAsync<T>(Func<Transaction, Task<T>> work, TransactionOptions options, CancellationToken cancellationToken)
+    private async Task<T> RepeatAsync<T>(
+        Func<Transaction, Task<T>> work,
+        TransactionOptions options,
+        CancellationToken cancellationToken
+    )
     {
         var began = Stopwatch.GetTimestamp();
         for (var round = 0; ; round++)
@@ -250,7 +334,10 @@ public sealed class GrainDbClient : IDisposable
                 await transaction.CommitAsync(cancellationToken);
                 return result;
             }
-            catch (GrainDbException exception) when (RetryRules.IsOverForTransaction(exception.Failure) && Stopwatch.GetElapsedTime(began) < options.RetryFor)
+            catch (GrainDbException exception)
+                when (RetryRules.IsOverForTransaction(exception.Failure)
+                    && Stopwatch.GetElapsedTime(began) < options.RetryFor
+                )
             {
                 ClientInstruments.CountRetry(TransactionOperation, keyspace: null, exception.Failure);
                 await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
@@ -273,7 +360,13 @@ public sealed class GrainDbClient : IDisposable
 
     private static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)
     {
-        var handler = new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, PooledConnectionLifetime = ConnectionLifetime, AllowAutoRedirect = false, UseCookies = false };
+        var handler = new SocketsHttpHandler
+        {
+            ConnectTimeout = ConnectTimeout,
+            PooledConnectionLifetime = ConnectionLifetime,
+            AllowAutoRedirect = false,
+            UseCookies = false,
+        };
         options.ConfigureHandler?.Invoke(handler);
         ServerTrust.Configure(handler, options.CaFile, $"{nameof(options.CaFile)} (CA= in a connection string)");
         return handler;

@@ -14,28 +14,38 @@ public sealed class GrainDbClientOptions
     public string? ApiKey { get; set; }
 
     /// <summary>
-    /// Time limit of a call with all its attempts, from 1 ms to 60 s; 10 s by default. A watch has none. An interactive transaction has its own, and this one for
-    /// each of its requests.
+    /// Time limit of a call with all its attempts, from 1 ms to 60 s; 10 s by default. A watch has none. An interactive
+    /// transaction has its own, and this one for each of its requests.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Whether the client measures the round trip to its endpoints and uses the nearest one that works; true by default. If false, it uses the first one that works.
+    /// Whether the client measures the round trip to its endpoints and uses the nearest one that works; true by
+    /// default. If false, it uses the first one that works.
     /// </summary>
     public bool PreferNearest { get; set; } = true;
 
     /// <summary>
-    /// A PEM file with the root authorities that the client trusts in place of the system's, such as the cluster's <c>ca.pem</c>. The client reads it once, and
-    /// still checks host names. It then downloads neither certificates nor revocation lists. Null for the authorities of the system.
+    /// A PEM file with the root authorities that the client trusts in place of the system's, such as the cluster's
+    /// <c>ca.pem</c>. The client reads it once, and still checks host names. It then downloads neither certificates nor
+    /// revocation lists. Null for the authorities of the system.
     /// </summary>
     public string? CaFile { get; set; }
 
     /// <summary>Changes how the client connects, for example its proxy or its own certificate.</summary>
     public Action<SocketsHttpHandler>? ConfigureHandler { get; set; }
 
-    /// <summary>Reads a connection string, such as <c>http://node1:8080,http://node2:8080;Key=…;CA=ca.pem;Timeout=5;PreferNearest=false</c>.</summary>
-    /// <param name="connectionString">The endpoints, with or without <c>Endpoints=</c>, and any of these settings. <c>Timeout</c> is in seconds. Names ignore case.</param>
-    /// <exception cref="ArgumentException">A part is wrong. The message does not quote it, because it may be the key.</exception>
+    /// <summary>
+    /// Reads a connection string, such as
+    /// <c>http://node1:8080,http://node2:8080;Key=…;CA=ca.pem;Timeout=5;PreferNearest=false</c>.
+    /// </summary>
+    /// <param name="connectionString">
+    /// The endpoints, with or without <c>Endpoints=</c>, and any of these settings. <c>Timeout</c> is in seconds. Names
+    /// ignore case.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// A part is wrong. The message does not quote it, because it may be the key.
+    /// </exception>
     public static GrainDbClientOptions Parse(string connectionString)
     {
         ArgumentNullException.ThrowIfNull(connectionString);
@@ -43,7 +53,9 @@ public sealed class GrainDbClientOptions
         var options = new GrainDbClientOptions { Endpoints = [] };
         foreach (var (index, part) in connectionString.Split(';', Tidy).Index())
         {
-            var (name, value) = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var left, var right] ? (left, right) : (index == 0 ? "Endpoints" : "", part);
+            var (name, value) = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var left, var right]
+                ? (left, right)
+                : (index == 0 ? "Endpoints" : "", part);
             switch (name.ToUpperInvariant())
             {
                 case "ENDPOINT" or "ENDPOINTS":
@@ -52,10 +64,17 @@ public sealed class GrainDbClientOptions
                 case "KEY" or "APIKEY":
                     options.ApiKey = value.Length == 0 ? null : value;
                     break;
-                case "CA" or "CAFILE" when !value.Contains("Key=", StringComparison.OrdinalIgnoreCase): // after a comma, the key would be shown as part of the path
+                // After a comma, the key would be shown as part of the path.
+                case "CA" or "CAFILE" when !value.Contains("Key=", StringComparison.OrdinalIgnoreCase):
                     options.CaFile = value.Length == 0 ? null : value;
                     break;
-                case "TIMEOUT" when double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds) && seconds is > 0 and <= LongestTimeoutSeconds:
+                case "TIMEOUT"
+                    when double.TryParse(
+                        value,
+                        NumberStyles.AllowDecimalPoint,
+                        CultureInfo.InvariantCulture,
+                        out var seconds
+                    ) && seconds is > 0 and <= LongestTimeoutSeconds:
                     options.Timeout = TimeSpan.FromSeconds(seconds);
                     break;
                 case "PREFERNEAREST" when bool.TryParse(value, out var prefers):
@@ -63,9 +82,11 @@ public sealed class GrainDbClientOptions
                     break;
                 default:
                     throw new ArgumentException(
-                        $"Part {index + 1} of the connection string is wrong. Write it like http://node1:8080,http://node2:8080;Key=KEY;CA=ca.pem;Timeout=10;PreferNearest=true, "
-                        + $"with a Timeout of at most {LongestTimeoutSeconds} seconds.",
-                        nameof(connectionString));
+                        $"Part {index + 1} of the connection string is wrong. Write it like "
+                            + "http://node1:8080,http://node2:8080;Key=KEY;CA=ca.pem;Timeout=10;PreferNearest=true, "
+                            + $"with a Timeout of at most {LongestTimeoutSeconds} seconds.",
+                        nameof(connectionString)
+                    );
             }
         }
 
@@ -75,10 +96,19 @@ public sealed class GrainDbClientOptions
     internal static GrainDbClientOptions Check(GrainDbClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Timeout < TimeSpan.FromMilliseconds(1) || options.Timeout > TimeSpan.FromSeconds(LongestTimeoutSeconds))
-            throw new ArgumentException($"{nameof(Timeout)} is {options.Timeout}; it must be from 1 ms to {LongestTimeoutSeconds} s.", nameof(options));
+        if (
+            options.Timeout < TimeSpan.FromMilliseconds(1)
+            || options.Timeout > TimeSpan.FromSeconds(LongestTimeoutSeconds)
+        )
+            throw new ArgumentException(
+                $"{nameof(Timeout)} is {options.Timeout}; it must be from 1 ms to {LongestTimeoutSeconds} s.",
+                nameof(options)
+            );
         if (options.ApiKey.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            throw new ArgumentException($"{nameof(ApiKey)} has a space, a line break or another character that is not printable ASCII.", nameof(options));
+            throw new ArgumentException(
+                $"{nameof(ApiKey)} has a space, a line break or another character that is not printable ASCII.",
+                nameof(options)
+            );
         return options;
     }
 }

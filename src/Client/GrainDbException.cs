@@ -3,7 +3,8 @@ using GrainDb.Client.Http;
 namespace GrainDb.Client;
 
 /// <summary>
-/// A request failed for good: the database refused it, or the client repeated it in vain until its time limit. <see cref="Outcome"/> says whether it took effect.
+/// A request failed for good: the database refused it, or the client repeated it in vain until its time limit.
+/// <see cref="Outcome"/> says whether it took effect.
 /// </summary>
 public sealed class GrainDbException : Exception
 {
@@ -11,8 +12,9 @@ public sealed class GrainDbException : Exception
         : base($"{failure.Detail} ({failure.Code}, {failure.Outcome})", inner) => Failure = failure;
 
     /// <summary>
-    /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is <c>no_answer</c> if no endpoint answered,
-    /// and <c>untrusted_certificate</c> if the client refused a server's certificate.
+    /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is
+    /// <c>no_answer</c> if no endpoint answered, and <c>untrusted_certificate</c> if the client refused a server's
+    /// certificate.
     /// </summary>
     public string Code => Failure.Code;
 

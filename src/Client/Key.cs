@@ -7,8 +7,13 @@ namespace GrainDb.Client;
 /// <summary>A key: 1 to 4 096 bytes, usually text. A string converts by itself.</summary>
 public readonly struct Key : IEquatable<Key>
 {
-    /// <summary>Refuses half of a surrogate pair. Replaced by another character, different texts would become one key.</summary>
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    /// <summary>
+    /// Refuses half of a surrogate pair. Replaced by another character, different texts would become one key.
+    /// </summary>
+    private static readonly UTF8Encoding Strict = new(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
     private readonly ReadOnlyMemory<byte> _bytes;
 
@@ -68,7 +73,14 @@ public readonly struct Key : IEquatable<Key>
 
     internal string ToBase64() => Base64Url.EncodeToString(_bytes.Span);
 
-    /// <summary>Servers refuse a NUL in a path, and <see cref="Uri"/> resolves dots as relative segments. An empty key must reach the server to be refused.</summary>
+    /// <summary>
+    /// Servers refuse a NUL in a path, and <see cref="Uri"/> resolves dots as relative segments. An empty key must
+    /// reach the server to be refused.
+    /// </summary>
     private static bool FitsInPath(ReadOnlySpan<byte> key) =>
-        key.Length > 0 && Utf8.IsValid(key) && !key.Contains((byte)0) && !key.SequenceEqual("."u8) && !key.SequenceEqual(".."u8);
+        key.Length > 0
+        && Utf8.IsValid(key)
+        && !key.Contains((byte)0)
+        && !key.SequenceEqual("."u8)
+        && !key.SequenceEqual(".."u8);
 }

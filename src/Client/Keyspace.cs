@@ -8,8 +8,8 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// A strong keyspace: its reads see every acknowledged write. It costs nothing to make, and is thread-safe. All methods throw a <see cref="GrainDbException"/>
-/// when the database refuses the request, or nobody answers in time.
+/// A strong keyspace: its reads see every acknowledged write. It costs nothing to make, and is thread-safe. All methods
+/// throw a <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class Keyspace<T>
@@ -18,7 +18,13 @@ public sealed class Keyspace<T>
     private readonly Session? _session;
     private readonly ReadLevel _level;
 
-    internal Keyspace(Transport transport, string name, ValueFormat<T> format, Session? session = null, ReadLevel? level = null)
+    internal Keyspace(
+        Transport transport,
+        string name,
+        ValueFormat<T> format,
+        Session? session = null,
+        ReadLevel? level = null
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         Name = name;
@@ -35,7 +41,10 @@ public sealed class Keyspace<T>
 
     internal Session? Session => _session;
 
-    /// <summary>The same keyspace, whose reads see at least what the session has seen and written. The nearest replica that has all of that answers.</summary>
+    /// <summary>
+    /// The same keyspace, whose reads see at least what the session has seen and written. The nearest replica that has
+    /// all of that answers.
+    /// </summary>
     /// <param name="session">The session.</param>
     public Keyspace<T> In(Session session)
     {
@@ -55,11 +64,14 @@ public sealed class Keyspace<T>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key does not exist.</returns>
-    public Task<Entry<T>?> GetAsync(Key key, CancellationToken cancellationToken = default) => GetAsync(key, "", cancellationToken);
+    public Task<Entry<T>?> GetAsync(Key key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, "", cancellationToken);
 
     /// <summary>Reads a key as it was.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="timestamp">Any version of any key, the <see cref="Scan{T}.ReadTimestamp"/> of a scan, or an RFC 3339 time.</param>
+    /// <param name="timestamp">
+    /// Any version of any key, the <see cref="Scan{T}.ReadTimestamp"/> of a scan, or an RFC 3339 time.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key did not exist.</returns>
     public Task<Entry<T>?> GetAsOfAsync(Key key, string timestamp, CancellationToken cancellationToken = default)
@@ -71,11 +83,18 @@ public sealed class Keyspace<T>
     /// <summary>Stores a value, whether or not the key exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="ttl">The key disappears this long after the write: 1 s to 3 650 days. Null for never, also if the old value had an expiry.</param>
+    /// <param name="ttl">
+    /// The key disappears this long after the write: 1 s to 3 650 days. Null for never, also if the old value had an
+    /// expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version.</returns>
-    public async Task<string> PutAsync(Key key, T value, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        (await PutAsync(key, value, ttl, condition: null, "", cancellationToken))!;
+    public async Task<string> PutAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => (await PutAsync(key, value, ttl, condition: null, "", cancellationToken))!;
 
     /// <summary>Stores a value if the key does not exist.</summary>
     /// <param name="key">The key.</param>
@@ -83,8 +102,12 @@ public sealed class Keyspace<T>
     /// <param name="ttl">The key disappears this long after the write; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version; null if the key exists.</returns>
-    public Task<string?> TryAddAsync(Key key, T value, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        PutAsync(key, value, ttl, "If-None-Match", "*", cancellationToken);
+    public Task<string?> TryAddAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => PutAsync(key, value, ttl, "If-None-Match", "*", cancellationToken);
 
     /// <summary>Replaces a value if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
@@ -93,14 +116,21 @@ public sealed class Keyspace<T>
     /// <param name="ttl">The key disappears this long after the write; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version; null if the key has another version or does not exist.</returns>
-    public Task<string?> TryUpdateAsync(Key key, T value, string version, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        PutAsync(key, value, ttl, "If-Match", Quote(version), cancellationToken);
+    public Task<string?> TryUpdateAsync(
+        Key key,
+        T value,
+        string version,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => PutAsync(key, value, ttl, "If-Match", Quote(version), cancellationToken);
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public async Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
-        (await _transport.SendAsync(Write(HttpMethod.Delete, key, ttl: null, value: null), cancellationToken)).Require();
+        (
+            await _transport.SendAsync(Write(HttpMethod.Delete, key, ttl: null, value: null), cancellationToken)
+        ).Require();
 
     /// <summary>Deletes a key if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
@@ -109,56 +139,90 @@ public sealed class Keyspace<T>
     /// <returns>False if the key has another version or does not exist.</returns>
     public async Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken = default)
     {
-        var answer = await _transport.SendAsync(Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", Quote(version)), cancellationToken);
+        var answer = await _transport.SendAsync(
+            Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", Quote(version)),
+            cancellationToken
+        );
         return answer.Failure?.Code != Failure.VersionMismatch && answer.Require() is not null;
     }
 
-    /// <summary>Adds to a key's integer, which is stored as decimal text. Many clients can do this to one key at once.</summary>
+    /// <summary>
+    /// Adds to a key's integer, which is stored as decimal text. Many clients can do this to one key at once.
+    /// </summary>
     /// <param name="key">The key. If it does not exist, it counts as 0.</param>
     /// <param name="by">What to add; can be negative.</param>
-    /// <param name="ttl">A key that this creates disappears after this time; null for never. Another one keeps its expiry.</param>
+    /// <param name="ttl">
+    /// A key that this creates disappears after this time; null for never. Another one keeps its expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The sum.</returns>
-    public async Task<long> IncrementAsync(Key key, long by = 1, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        (await new TransactionRequest { Session = _session }.Increment(this, key, by, ttl).SendAsync(_transport, cancellationToken)).GetNumber(this, key);
+    public async Task<long> IncrementAsync(
+        Key key,
+        long by = 1,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        (
+            await new TransactionRequest { Session = _session }
+                .Increment(this, key, by, ttl)
+                .SendAsync(_transport, cancellationToken)
+        ).GetNumber(this, key);
 
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
-    public Scan<T> ScanAsync(KeyRange? range = null) => new(_transport, Format, $"/v1/kv/{Uri.EscapeDataString(Name)}", range, path => Read(path).Named("scan", Name));
+    public Scan<T> ScanAsync(KeyRange? range = null) =>
+        new(_transport, Format, $"/v1/kv/{Uri.EscapeDataString(Name)}", range, path => Read(path).Named("scan", Name));
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async IAsyncEnumerable<HistoricVersion<T>> HistoryAsync(Key key, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<HistoricVersion<T>> HistoryAsync(
+        Key key,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         var path = key.PathBelow("/v1/history", Name);
         string? cursor = null;
         do
         {
-            var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}")).Named("history", Name);
+            var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}"))
+                .Named("history", Name);
             var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.HistoryPage);
             foreach (var row in page.Versions)
-                yield return new(row.Version!, row.Time, row.Deleted, row.Deleted ? default : Format.Read(row.ReadValue()), row.ExpiresAt);
+                yield return new(
+                    row.Version!,
+                    row.Time,
+                    row.Deleted,
+                    row.Deleted ? default : Format.Read(row.ReadValue()),
+                    row.ExpiresAt
+                );
             cursor = page.Cursor;
-        }
-        while (cursor is not null);
+        } while (cursor is not null);
     }
 
     /// <summary>
-    /// Follows the changes: every committed version once, in the order of their versions. The enumeration lasts until you end it. When its node dies, it continues at
-    /// another one where it was.
+    /// Follows the changes: every committed version once, in the order of their versions. The enumeration lasts until
+    /// you end it. When its node dies, it continues at another one where it was.
     /// </summary>
     /// <param name="prefix">Only keys that begin with this; by default all.</param>
     /// <param name="from">
-    /// Changes after this: a <see cref="Change{T}.Cursor"/> of a watch with the same prefix, any version, the <see cref="Scan{T}.ReadTimestamp"/> of a scan, or an
-    /// RFC 3339 time. By default those from now on; but only with <c>from</c> it is certain from which one.
+    /// Changes after this: a <see cref="Change{T}.Cursor"/> of a watch with the same prefix, any version, the
+    /// <see cref="Scan{T}.ReadTimestamp"/> of a scan, or an RFC 3339 time. By default those from now on; but only with
+    /// <c>from</c> it is certain from which one.
     /// </param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
-    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>. Watch from its cursor to go on behind it.</exception>
-    /// <exception cref="GrainDbException">Nobody answered within the time limit at first. Or <c>cursor_compacted</c>: the changes after
-    /// <paramref name="from"/> are no longer stored. Scan the keyspace, and watch from there.</exception>
-    public IAsyncEnumerable<Change<T>> WatchAsync(Key prefix = default, string? from = null, CancellationToken cancellationToken = default) =>
-        ChangeFeed.ReadAsync(_transport, this, prefix, from, cancellationToken);
+    /// <exception cref="ValueFormatException">
+    /// A value is no <typeparamref name="T"/>. Watch from its cursor to go on behind it.
+    /// </exception>
+    /// <exception cref="GrainDbException">
+    /// Nobody answered within the time limit at first. Or <c>cursor_compacted</c>: the changes after
+    /// <paramref name="from"/> are no longer stored. Scan the keyspace, and watch from there.
+    /// </exception>
+    public IAsyncEnumerable<Change<T>> WatchAsync(
+        Key prefix = default,
+        string? from = null,
+        CancellationToken cancellationToken = default
+    ) => ChangeFeed.ReadAsync(_transport, this, prefix, from, cancellationToken);
 
     private static string Quote(string version)
     {
@@ -168,10 +232,17 @@ public sealed class Keyspace<T>
 
     private async Task<Entry<T>?> GetAsync(Key key, string parameter, CancellationToken cancellationToken)
     {
-        return ReadEntry(key, await _transport.SendAsync(Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter)).Named("get", Name), cancellationToken));
+        return ReadEntry(
+            key,
+            await _transport.SendAsync(
+                Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter)).Named("get", Name),
+                cancellationToken
+            )
+        );
     }
 
-    private Call Read(string path) => Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
+    private Call Read(string path) =>
+        Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
 
     internal Entry<T>? ReadEntry(Key key, Answer answer)
     {
@@ -180,23 +251,37 @@ public sealed class Keyspace<T>
         answer.Require();
         if (answer.Status != HttpStatusCode.OK)
             throw new InvalidOperationException($"{Name} is an eventual keyspace, and the key has several values.");
-        var expiresAt = answer.Header("GrainDb-Expires-At") is { } time ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) : (DateTimeOffset?)null;
+        var expiresAt = answer.Header("GrainDb-Expires-At") is { } time
+            ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture)
+            : (DateTimeOffset?)null;
         return new(key, Format.Read(new Blob(answer.Body, answer.MediaType)), answer.Version, expiresAt);
     }
 
-    private async Task<string?> PutAsync(Key key, T value, TimeSpan? ttl, string? condition, string version, CancellationToken cancellationToken)
+    private async Task<string?> PutAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl,
+        string? condition,
+        string version,
+        CancellationToken cancellationToken
+    )
     {
         var call = Write(HttpMethod.Put, key, ttl, Format.Write(value));
         if (condition is not null)
             call.With(condition, version);
         var answer = await _transport.SendAsync(call, cancellationToken);
-        return condition is not null && answer.Failure?.Code == Failure.VersionMismatch ? null : answer.Require().Version;
+        return condition is not null && answer.Failure?.Code == Failure.VersionMismatch
+            ? null
+            : answer.Require().Version;
     }
 
-    private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) => Call.Write(
-        method,
-        Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl),
-        body: value?.Bytes,
-        mediaType: value?.MediaType,
-        session: _session).Named(value is null ? "delete" : "put", Name);
+    private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) =>
+        Call.Write(
+                method,
+                Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl),
+                body: value?.Bytes,
+                mediaType: value?.MediaType,
+                session: _session
+            )
+            .Named(value is null ? "delete" : "put", Name);
 }

@@ -1,6 +1,9 @@
 namespace GrainDb.Client;
 
-/// <summary>What a keyspace stores, and what it does with concurrent writes. All but <see cref="Strong"/> are eventual keyspaces.</summary>
+/// <summary>
+/// What a keyspace stores, and what it does with concurrent writes. All but <see cref="Strong"/> are eventual
+/// keyspaces.
+/// </summary>
 public enum KeyspaceKind
 {
     /// <summary>Ordered keys with conditions, transactions and history, for <see cref="Keyspace{T}"/>.</summary>

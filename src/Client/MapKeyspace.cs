@@ -5,7 +5,8 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace of maps (policy <c>crdt:lwwmap</c>). Clients can write different fields at once; the newest write of each field stays. A map has at most 1 MiB.
+/// An eventual keyspace of maps (policy <c>crdt:lwwmap</c>). Clients can write different fields at once; the newest
+/// write of each field stays. A map has at most 1 MiB.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class MapKeyspace<T>
@@ -32,13 +33,18 @@ public sealed class MapKeyspace<T>
     /// <param name="field">Name of the field.</param>
     /// <param name="value">Its value.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task SetAsync(Key key, string field, T value, CancellationToken cancellationToken = default) => SetManyAsync(key, [new(field, value)], cancellationToken);
+    public Task SetAsync(Key key, string field, T value, CancellationToken cancellationToken = default) =>
+        SetManyAsync(key, [new(field, value)], cancellationToken);
 
     /// <summary>Sets several fields in one write. The other fields stay.</summary>
     /// <param name="key">The map.</param>
     /// <param name="fields">Names and values.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task SetManyAsync(Key key, IEnumerable<KeyValuePair<string, T>> fields, CancellationToken cancellationToken = default)
+    public Task SetManyAsync(
+        Key key,
+        IEnumerable<KeyValuePair<string, T>> fields,
+        CancellationToken cancellationToken = default
+    )
     {
         var all = fields.ToList();
         return all.Count == 0 ? Task.CompletedTask : _calls.ChangeAsync(key, "set", Write, cancellationToken);
@@ -60,18 +66,25 @@ public sealed class MapKeyspace<T>
     /// <param name="key">The map.</param>
     /// <param name="fields">The fields.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task RemoveAsync(Key key, IEnumerable<string> fields, CancellationToken cancellationToken = default) => _calls.RemoveAsync(key, [.. fields], cancellationToken);
+    public Task RemoveAsync(Key key, IEnumerable<string> fields, CancellationToken cancellationToken = default) =>
+        _calls.RemoveAsync(key, [.. fields], cancellationToken);
 
     /// <summary>Reads a map.</summary>
     /// <param name="key">The map.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>Its fields; none if it does not exist.</returns>
     /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
-    public async Task<IReadOnlyDictionary<string, T>> GetAsync(Key key, CancellationToken cancellationToken = default) =>
-        await _calls.ReadAsync(key, cancellationToken) is { } found ? found.Value.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.Read(key, _type)) : [];
+    public async Task<IReadOnlyDictionary<string, T>> GetAsync(
+        Key key,
+        CancellationToken cancellationToken = default
+    ) =>
+        await _calls.ReadAsync(key, cancellationToken) is { } found
+            ? found.Value.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.Read(key, _type))
+            : [];
 
     /// <summary>Deletes a map. What others write at the same time can stay.</summary>
     /// <param name="key">The map.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) => _calls.DeleteAsync(key, cancellationToken);
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
+        _calls.DeleteAsync(key, cancellationToken);
 }

@@ -2,7 +2,9 @@ using GrainDb.Client.Http;
 
 namespace GrainDb.Client;
 
-/// <summary>What a read may see. Weaker levels are answered by the nearest replica. Transactions and watches do not use it.</summary>
+/// <summary>
+/// What a read may see. Weaker levels are answered by the nearest replica. Transactions and watches do not use it.
+/// </summary>
 public sealed class ReadLevel
 {
     private ReadLevel(string? header) => Header = header;
@@ -18,9 +20,12 @@ public sealed class ReadLevel
     /// <summary>The value of <c>GrainDb-Consistency</c>; null to send none.</summary>
     internal string? Header { get; }
 
-    /// <summary>Nothing older than a given age. If the nearest replica cannot guarantee that, the leader answers.</summary>
+    /// <summary>
+    /// Nothing older than a given age. If the nearest replica cannot guarantee that, the leader answers.
+    /// </summary>
     /// <param name="age">From zero to a day.</param>
-    public static ReadLevel NotOlderThan(TimeSpan age) => new($"bounded;max-staleness-ms={Durations.Milliseconds(age)}");
+    public static ReadLevel NotOlderThan(TimeSpan age) =>
+        new($"bounded;max-staleness-ms={Durations.Milliseconds(age)}");
 
     /// <inheritdoc/>
     public override string ToString() => Header ?? "linearizable";

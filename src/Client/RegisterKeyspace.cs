@@ -45,5 +45,6 @@ public sealed class RegisterKeyspace<T>
     /// <summary>Deletes a register. What others write at the same time can stay.</summary>
     /// <param name="key">The register.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) => _calls.DeleteAsync(key, cancellationToken);
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
+        _calls.DeleteAsync(key, cancellationToken);
 }

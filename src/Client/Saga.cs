@@ -7,13 +7,21 @@ namespace GrainDb.Client;
 /// <param name="Definition">Name of its definition.</param>
 /// <param name="Version">Version of its definition.</param>
 /// <param name="Status">
-/// <c>pending</c>, <c>running</c>, <c>waiting</c>, <c>compensating</c>, <c>stuckForward</c> or <c>stuckBackward</c>; when it has ended <c>completed</c>,
-/// <c>compensated</c> or <c>closedManually</c>.
+/// <c>pending</c>, <c>running</c>, <c>waiting</c>, <c>compensating</c>, <c>stuckForward</c> or <c>stuckBackward</c>;
+/// when it has ended <c>completed</c>, <c>compensated</c> or <c>closedManually</c>.
 /// </param>
 /// <param name="Step">The current step; null if there is none.</param>
 /// <param name="Reason">Why it waits, compensates, is stuck or was closed; null if it is none of that.</param>
 /// <param name="EndedAt">When it ended; null while it goes on.</param>
-public sealed record Saga(string Id, string Definition, int Version, string Status, string? Step, string? Reason, DateTimeOffset? EndedAt)
+public sealed record Saga(
+    string Id,
+    string Definition,
+    int Version,
+    string Status,
+    string? Step,
+    string? Reason,
+    DateTimeOffset? EndedAt
+)
 {
     /// <summary>Whether every step had its effect.</summary>
     [JsonIgnore]

@@ -3,7 +3,9 @@ using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
 
-/// <summary>The entries of a scan: <c>await foreach</c> reads them page by page. Every enumeration reads anew.</summary>
+/// <summary>
+/// The entries of a scan: <c>await foreach</c> reads them page by page. Every enumeration reads anew.
+/// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
 {
@@ -28,13 +30,17 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     }
 
     /// <summary>
-    /// The snapshot that the last enumeration shows. <see cref="Keyspace{T}.WatchAsync"/> from here has exactly the changes
-    /// that the scan does not show.
+    /// The snapshot that the last enumeration shows. <see cref="Keyspace{T}.WatchAsync"/> from here has exactly the
+    /// changes that the scan does not show.
     /// </summary>
     /// <exception cref="InvalidOperationException">No page has come yet.</exception>
     public string ReadTimestamp
     {
-        get => field ?? throw new InvalidOperationException("The scan has a snapshot once its first page has come: enumerate it before.");
+        get =>
+            field
+            ?? throw new InvalidOperationException(
+                "The scan has a snapshot once its first page has come: enumerate it before."
+            );
         private set;
     }
 
@@ -50,7 +56,6 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
             foreach (var row in page.Items)
                 yield return row.ToEntry(row.ReadKey(), _format);
             cursor = page.Cursor;
-        }
-        while (cursor is not null);
+        } while (cursor is not null);
     }
 }

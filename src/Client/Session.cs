@@ -4,14 +4,17 @@ using GrainDb.Client.Http;
 namespace GrainDb.Client;
 
 /// <summary>
-/// What a user has seen and written. Reads in a session see at least that, from whichever replica is near: <c>orders.In(session)</c>. It can be used by several
-/// threads. To continue it elsewhere, for example in the next request of a web page, keep its <see cref="Token"/>.
+/// What a user has seen and written. Reads in a session see at least that, from whichever replica is near:
+/// <c>orders.In(session)</c>. It can be used by several threads. To continue it elsewhere, for example in the next
+/// request of a web page, keep its <see cref="Token"/>.
 /// </summary>
 public sealed class Session
 {
     private readonly Lock _lock = new();
 
-    /// <summary>The highest timestamp that an answer named. Timestamps have 16 hex digits, so their text has their order.</summary>
+    /// <summary>
+    /// The highest timestamp that an answer named. Timestamps have 16 hex digits, so their text has their order.
+    /// </summary>
     private string _seen = "";
 
     /// <summary>Begins a session.</summary>
@@ -29,11 +32,16 @@ public sealed class Session
     public string? Token { get; private set; }
 
     /// <summary>
-    /// Takes the token of an answer, unless that of another answer has seen more. Answers to parallel requests each have a token that knows nothing of the others.
+    /// Takes the token of an answer, unless that of another answer has seen more. Answers to parallel requests each
+    /// have a token that knows nothing of the others.
     /// </summary>
     internal void Advance(Answer answer)
     {
-        if (answer.Header("GrainDb-Session") is not { } token || (answer.Header("GrainDb-Commit-Timestamp") ?? answer.Header("GrainDb-Read-Timestamp")) is not { } timestamp)
+        if (
+            answer.Header("GrainDb-Session") is not { } token
+            || (answer.Header("GrainDb-Commit-Timestamp") ?? answer.Header("GrainDb-Read-Timestamp"))
+                is not { } timestamp
+        )
             return;
         lock (_lock)
         {

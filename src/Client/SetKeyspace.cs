@@ -3,7 +3,8 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// An eventual keyspace of sets of texts (policy <c>crdt:orset</c>). If one client adds an element while another removes it, it stays. A set has at most 1 MiB.
+/// An eventual keyspace of sets of texts (policy <c>crdt:orset</c>). If one client adds an element while another
+/// removes it, it stays. A set has at most 1 MiB.
 /// </summary>
 public sealed class SetKeyspace
 {
@@ -25,14 +26,17 @@ public sealed class SetKeyspace
     public Task AddAsync(Key key, IEnumerable<string> elements, CancellationToken cancellationToken = default)
     {
         string[] names = [.. elements];
-        return names.Length == 0 ? Task.CompletedTask : _calls.ChangeAsync(key, "add", json => json.WriteNames(names), cancellationToken);
+        return names.Length == 0
+            ? Task.CompletedTask
+            : _calls.ChangeAsync(key, "add", json => json.WriteNames(names), cancellationToken);
     }
 
     /// <summary>Removes elements, whether or not the set has them.</summary>
     /// <param name="key">The set.</param>
     /// <param name="elements">The elements.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task RemoveAsync(Key key, IEnumerable<string> elements, CancellationToken cancellationToken = default) => _calls.RemoveAsync(key, [.. elements], cancellationToken);
+    public Task RemoveAsync(Key key, IEnumerable<string> elements, CancellationToken cancellationToken = default) =>
+        _calls.RemoveAsync(key, [.. elements], cancellationToken);
 
     /// <summary>Reads a set.</summary>
     /// <param name="key">The set.</param>
@@ -40,10 +44,13 @@ public sealed class SetKeyspace
     /// <returns>Its elements; none if it does not exist.</returns>
     /// <exception cref="ValueFormatException">Another program added an element that is not text.</exception>
     public async Task<IReadOnlySet<string>> GetAsync(Key key, CancellationToken cancellationToken = default) =>
-        await _calls.ReadAsync(key, cancellationToken) is { } found ? found.Value.Read(key, WireJson.Default.HashSetString) : [];
+        await _calls.ReadAsync(key, cancellationToken) is { } found
+            ? found.Value.Read(key, WireJson.Default.HashSetString)
+            : [];
 
     /// <summary>Deletes a set. What others write at the same time can stay.</summary>
     /// <param name="key">The set.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) => _calls.DeleteAsync(key, cancellationToken);
+    public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
+        _calls.DeleteAsync(key, cancellationToken);
 }

@@ -6,9 +6,10 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// An interactive transaction, as <see cref="GrainDbClient.TransactAsync(Func{Transaction, Task}, TransactionOptions, CancellationToken)"/> hands it to its delegate.
-/// Reads see one snapshot and the transaction's own writes. Others see the writes after the delegate, all at once. The database gives up a transaction that makes no
-/// request for 15 seconds.
+/// An interactive transaction, as
+/// <see cref="GrainDbClient.TransactAsync(Func{Transaction, Task}, TransactionOptions, CancellationToken)"/> hands it
+/// to its delegate. Reads see one snapshot and the transaction's own writes. Others see the writes after the delegate,
+/// all at once. The database gives up a transaction that makes no request for 15 seconds.
 /// </summary>
 public sealed class Transaction
 {
@@ -35,11 +36,21 @@ public sealed class Transaction
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key does not exist.</returns>
-    public async Task<Entry<T>?> GetAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default)
+    public async Task<Entry<T>?> GetAsync<T>(
+        Keyspace<T> keyspace,
+        Key key,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return keyspace.ReadEntry(key, await _transport.SendAsync(Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name), cancellationToken));
+        return keyspace.ReadEntry(
+            key,
+            await _transport.SendAsync(
+                Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name),
+                cancellationToken
+            )
+        );
     }
 
     /// <summary>Reads keys in their order.</summary>
@@ -50,7 +61,9 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path => Ask(HttpMethod.Get, path).Named("scan", keyspace.Name));
+        return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path =>
+            Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
+        );
     }
 
     /// <summary>Stores a value at the commit.</summary>
@@ -60,12 +73,24 @@ public sealed class Transaction
     /// <param name="value">The value.</param>
     /// <param name="ttl">The key disappears this long after the commit; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task PutAsync<T>(Keyspace<T> keyspace, Key key, T value, TimeSpan? ttl = null, CancellationToken cancellationToken = default)
+    public async Task PutAsync<T>(
+        Keyspace<T> keyspace,
+        Key key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
         var blob = keyspace.Format.Write(value);
-        (await _transport.SendAsync(Ask(HttpMethod.Put, Call.WithTimeToLive(PathOf(keyspace, key), ttl), blob.Bytes, blob.MediaType).Named("put", keyspace.Name), cancellationToken)).Require();
+        (
+            await _transport.SendAsync(
+                Ask(HttpMethod.Put, Call.WithTimeToLive(PathOf(keyspace, key), ttl), blob.Bytes, blob.MediaType)
+                    .Named("put", keyspace.Name),
+                cancellationToken
+            )
+        ).Require();
     }
 
     /// <summary>Deletes a key at the commit, whether or not it exists.</summary>
@@ -77,10 +102,19 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        (await _transport.SendAsync(Ask(HttpMethod.Delete, PathOf(keyspace, key)).Named("delete", keyspace.Name), cancellationToken)).Require();
+        (
+            await _transport.SendAsync(
+                Ask(HttpMethod.Delete, PathOf(keyspace, key)).Named("delete", keyspace.Name),
+                cancellationToken
+            )
+        ).Require();
     }
 
-    internal static async Task<Transaction> BeginAsync(Transport transport, TransactionOptions options, CancellationToken cancellationToken)
+    internal static async Task<Transaction> BeginAsync(
+        Transport transport,
+        TransactionOptions options,
+        CancellationToken cancellationToken
+    )
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
@@ -91,18 +125,41 @@ public sealed class Transaction
             json.WriteEndObject();
         }
 
-        var call = Call.Harmless(HttpMethod.Post, "/v1/txn", body.WrittenMemory, "application/json", isInTransaction: true);
-        return new(transport, (await transport.SendAsync(call.Named("begin"), cancellationToken)).Read(WireJson.Default.OpenTransaction), options.Session);
+        var call = Call.Harmless(
+            HttpMethod.Post,
+            "/v1/txn",
+            body.WrittenMemory,
+            "application/json",
+            isInTransaction: true
+        );
+        return new(
+            transport,
+            (await transport.SendAsync(call.Named("begin"), cancellationToken)).Read(WireJson.Default.OpenTransaction),
+            options.Session
+        );
     }
 
     internal async Task CommitAsync(CancellationToken cancellationToken) =>
-        (await _transport.SendAsync(Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true).Named("commit"), cancellationToken)).Require();
+        (
+            await _transport.SendAsync(
+                Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true)
+                    .Named("commit"),
+                cancellationToken
+            )
+        ).Require();
 
-    /// <summary>Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.</summary>
-    internal Task RollBackAsync() => _transport.TryAsync(Ask(HttpMethod.Post, $"{_path}/rollback"), RollbackLimit, CancellationToken.None);
+    /// <summary>
+    /// Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.
+    /// </summary>
+    internal Task RollBackAsync() =>
+        _transport.TryAsync(Ask(HttpMethod.Post, $"{_path}/rollback"), RollbackLimit, CancellationToken.None);
 
     private string PathOf<T>(Keyspace<T> keyspace, Key key) => key.PathBelow($"{_path}/kv", keyspace.Name);
 
-    private static Call Ask(HttpMethod method, string path, ReadOnlyMemory<byte>? body = null, string? mediaType = null) =>
-        Call.Harmless(method, path, body, mediaType, isInTransaction: true);
+    private static Call Ask(
+        HttpMethod method,
+        string path,
+        ReadOnlyMemory<byte>? body = null,
+        string? mediaType = null
+    ) => Call.Harmless(method, path, body, mediaType, isInTransaction: true);
 }

@@ -9,9 +9,15 @@ public sealed class TransactionOptions
     /// <summary>Whether it only reads. It then never meets a conflict.</summary>
     public bool IsReadOnly { get; init; }
 
-    /// <summary>After this time a conflict is final, instead of another attempt. 30 s by default. The database ends each attempt after 30 s.</summary>
+    /// <summary>
+    /// After this time a conflict is final, instead of another attempt. 30 s by default. The database ends each attempt
+    /// after 30 s.
+    /// </summary>
     public TimeSpan RetryFor { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>A session whose later reads see what the transaction wrote. By default that of the first keyspace in the transaction that has one.</summary>
+    /// <summary>
+    /// A session whose later reads see what the transaction wrote. By default that of the first keyspace in the
+    /// transaction that has one.
+    /// </summary>
     public Session? Session { get; init; }
 }

@@ -6,8 +6,8 @@ using GrainDb.Client.Wire;
 namespace GrainDb.Client;
 
 /// <summary>
-/// A whole transaction in one request: checks, reads and writes of any keys. If all checks hold, all writes take effect, else none. After a conflict the database
-/// evaluates it again by itself. It can write each key once.
+/// A whole transaction in one request: checks, reads and writes of any keys. If all checks hold, all writes take
+/// effect, else none. After a conflict the database evaluates it again by itself. It can write each key once.
 /// </summary>
 public sealed class TransactionRequest
 {
@@ -17,15 +17,19 @@ public sealed class TransactionRequest
     private Session? _firstSession;
 
     /// <summary>
-    /// Identifies the transaction: however often it is sent with the same key within 24 hours, it takes effect once. Name one if your program may send it again
-    /// after a crash. By default every call of <see cref="GrainDbClient.TransactAsync(TransactionRequest, CancellationToken)"/> is another transaction.
+    /// Identifies the transaction: however often it is sent with the same key within 24 hours, it takes effect once.
+    /// Name one if your program may send it again after a crash. By default every call of
+    /// <see cref="GrainDbClient.TransactAsync(TransactionRequest, CancellationToken)"/> is another transaction.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
     /// <summary>What else may happen meanwhile. Checks and increments hold in any case.</summary>
     public Isolation Isolation { get; init; }
 
-    /// <summary>A session whose later reads see what the transaction wrote. By default that of the first keyspace in the request that has one.</summary>
+    /// <summary>
+    /// A session whose later reads see what the transaction wrote. By default that of the first keyspace in the request
+    /// that has one.
+    /// </summary>
     public Session? Session { get; init; }
 
     /// <summary>Places of the reads in the results.</summary>
@@ -39,32 +43,36 @@ public sealed class TransactionRequest
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="version">The version.</param>
-    public TransactionRequest CheckVersion<T>(Keyspace<T> keyspace, Key key, string version) => Check(keyspace, key, json => json.WriteString("version"u8, version));
+    public TransactionRequest CheckVersion<T>(Keyspace<T> keyspace, Key key, string version) =>
+        Check(keyspace, key, json => json.WriteString("version"u8, version));
 
     /// <summary>Checks that a key exists, or does not.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="exists">Whether it must exist.</param>
-    public TransactionRequest CheckExists<T>(Keyspace<T> keyspace, Key key, bool exists = true) => Check(keyspace, key, json => json.WriteBoolean("exists"u8, exists));
+    public TransactionRequest CheckExists<T>(Keyspace<T> keyspace, Key key, bool exists = true) =>
+        Check(keyspace, key, json => json.WriteBoolean("exists"u8, exists));
 
     /// <summary>Checks that a key's integer is at least a bound. A missing key counts as 0.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="bound">The bound.</param>
-    public TransactionRequest CheckAtLeast<T>(Keyspace<T> keyspace, Key key, long bound) => Check(keyspace, key, json => json.WriteNumber("atLeast"u8, bound));
+    public TransactionRequest CheckAtLeast<T>(Keyspace<T> keyspace, Key key, long bound) =>
+        Check(keyspace, key, json => json.WriteNumber("atLeast"u8, bound));
 
     /// <summary>Checks that a key's integer is at most a bound. A missing key counts as 0.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="bound">The bound.</param>
-    public TransactionRequest CheckAtMost<T>(Keyspace<T> keyspace, Key key, long bound) => Check(keyspace, key, json => json.WriteNumber("atMost"u8, bound));
+    public TransactionRequest CheckAtMost<T>(Keyspace<T> keyspace, Key key, long bound) =>
+        Check(keyspace, key, json => json.WriteNumber("atMost"u8, bound));
 
     /// <summary>
-    /// Reads a key as it is before the writes. <see cref="TransactionResult.Get"/> returns it. A request that also writes can read 64 KiB; read more in an
-    /// interactive transaction.
+    /// Reads a key as it is before the writes. <see cref="TransactionResult.Get"/> returns it. A request that also
+    /// writes can read 64 KiB; read more in an interactive transaction.
     /// </summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
@@ -103,19 +111,22 @@ public sealed class TransactionRequest
     public TransactionRequest Delete<T>(Keyspace<T> keyspace, Key key) => Write(keyspace, key, "delete", _ => { });
 
     /// <summary>
-    /// Adds to a key's integer. A missing key counts as 0. Many clients can do this to one key at once without a conflict.
-    /// <see cref="TransactionResult.GetNumber"/> returns the sum.
+    /// Adds to a key's integer. A missing key counts as 0. Many clients can do this to one key at once without a
+    /// conflict. <see cref="TransactionResult.GetNumber"/> returns the sum.
     /// </summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key. Its value is decimal text.</param>
     /// <param name="by">What to add; can be negative.</param>
-    /// <param name="ttl">A key that this creates disappears after this time; null for never. Another one keeps its expiry.</param>
-    public TransactionRequest Increment<T>(Keyspace<T> keyspace, Key key, long by = 1, TimeSpan? ttl = null) => Write(keyspace, key, "increment", json =>
-    {
-        json.WriteNumber("by"u8, by);
-        json.WriteTimeToLive(ttl);
-    });
+    /// <param name="ttl">
+    /// A key that this creates disappears after this time; null for never. Another one keeps its expiry.
+    /// </param>
+    public TransactionRequest Increment<T>(Keyspace<T> keyspace, Key key, long by = 1, TimeSpan? ttl = null) =>
+        Write(keyspace, key, "increment", json =>
+        {
+            json.WriteNumber("by"u8, by);
+            json.WriteTimeToLive(ttl);
+        });
 
     internal async Task<TransactionResult> SendAsync(Transport transport, CancellationToken cancellationToken)
     {
@@ -123,10 +134,16 @@ public sealed class TransactionRequest
         const string MediaType = "application/json";
         var body = ToJson();
         var session = Session ?? _firstSession;
-        var call = _writes.Count > 0
-            ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
-            : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
-        return new(this, (await transport.SendAsync(call.Named("transact"), cancellationToken)).Read(WireJson.Default.TransactDocument));
+        var call =
+            _writes.Count > 0
+                ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
+                : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
+        return new(
+            this,
+            (await transport.SendAsync(call.Named("transact"), cancellationToken)).Read(
+                WireJson.Default.TransactDocument
+            )
+        );
     }
 
     private ReadOnlyMemory<byte> ToJson()
@@ -173,7 +190,10 @@ public sealed class TransactionRequest
         ArgumentNullException.ThrowIfNull(keyspace);
         _firstSession ??= keyspace.Session;
         if (!Writes.TryAdd((keyspace.Name, key), _writes.Count))
-            throw new ArgumentException($"The request writes the key '{key}' of {keyspace.Name} already; it can do that once.", nameof(key));
+            throw new ArgumentException(
+                $"The request writes the key '{key}' of {keyspace.Name} already; it can do that once.",
+                nameof(key)
+            );
         _writes.Add(json =>
         {
             json.WriteStartObject(name);

@@ -50,8 +50,14 @@ public sealed class TransactionResult
         ArgumentNullException.ThrowIfNull(keyspace);
         if (!IsCommitted)
             throw new InvalidOperationException($"The transaction is not committed; {nameof(FailedChecks)} says why.");
-        return _request.Writes.TryGetValue((keyspace.Name, key), out var place) && _document.Results[_request.Reads.Count + place].Value is { ValueKind: System.Text.Json.JsonValueKind.Number } number
+        return
+            _request.Writes.TryGetValue((keyspace.Name, key), out var place)
+            && _document.Results[_request.Reads.Count + place].Value
+                is { ValueKind: System.Text.Json.JsonValueKind.Number } number
             ? number.GetInt64()
-            : throw new ArgumentException($"The request did not increment the key '{key}' of {keyspace.Name}.", nameof(key));
+            : throw new ArgumentException(
+                $"The request did not increment the key '{key}' of {keyspace.Name}.",
+                nameof(key)
+            );
     }
 }

@@ -1,6 +1,9 @@
 namespace GrainDb.Client;
 
-/// <summary>A stored value is not of the type that the keyspace was opened with. Somebody else wrote it, or the type has changed.</summary>
+/// <summary>
+/// A stored value is not of the type that the keyspace was opened with. Somebody else wrote it, or the type has
+/// changed.
+/// </summary>
 public sealed class ValueFormatException : FormatException
 {
     internal ValueFormatException(Key key, string? cursor, Exception inner)

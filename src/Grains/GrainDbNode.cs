@@ -41,12 +41,14 @@ namespace GrainDb.Grains.Hosting;
 public static class GrainDbNode
 {
     /// <summary>Services of sagas that every node has; a configured one must have another name.</summary>
-    public static IReadOnlyList<string> BuiltInServices { get; } = [InventoryService.ServiceName, PaymentService.ServiceName, ShippingService.ServiceName];
+    public static IReadOnlyList<string> BuiltInServices { get; } =
+    [InventoryService.ServiceName, PaymentService.ServiceName, ShippingService.ServiceName];
 
     /// <summary>
-    /// Registers the node's storage, grains and placement, and <see cref="IKeyValueStore"/>, <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>,
-    /// <see cref="IEventualStore"/>, <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/> and <see cref="IClusterView"/>. The silo's name is the node's
-    /// name. Clustering and endpoints are the host's.
+    /// Registers the node's storage, grains and placement, and <see cref="IKeyValueStore"/>,
+    /// <see cref="ITransactionStore"/>, <see cref="ISagaStore"/>, <see cref="IEventualStore"/>,
+    /// <see cref="IChangeFeed"/>, <see cref="IKeyspaceCatalog"/> and <see cref="IClusterView"/>. The silo's name is the
+    /// node's name. Clustering and endpoints are the host's.
     /// </summary>
     public static ISiloBuilder AddGrainDbNode(this ISiloBuilder silo, NodeOptions node, StorageOptions storage)
     {
@@ -54,15 +56,26 @@ public static class GrainDbNode
         ArgumentNullException.ThrowIfNull(storage);
         silo.Configure<SiloOptions>(options => options.SiloName = node.Name);
         silo.AddPlacementDirector<RingPlacementStrategy, RingPlacementDirector>();
-        silo.AddGrainDirectory(PinnedGrainDirectory.Name, static (services, _) => new PinnedGrainDirectory(services.GetRequiredService<LiveNodes>()));
+        silo.AddGrainDirectory(PinnedGrainDirectory.Name, static (services, _) =>
+            new PinnedGrainDirectory(services.GetRequiredService<LiveNodes>())
+        );
         var services = silo.Services;
         services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
         services.TryAddSingleton(TimeProvider.System);
-        services.TryAddSingleton<IWalFileSystem>(provider => new MeteredFileSystem(new NativeFileSystem(), provider.GetRequiredService<TimeProvider>()));
+        services.TryAddSingleton<IWalFileSystem>(provider => new MeteredFileSystem(
+            new NativeFileSystem(),
+            provider.GetRequiredService<TimeProvider>()
+        ));
         services.AddSingleton(node);
         services.AddSingleton(storage);
-        services.AddSingleton(provider => new DatabaseTime(provider.GetRequiredService<TimeProvider>(), HybridLogicalClock.DefaultMaxOffset));
-        services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<DatabaseTime>(), HybridLogicalClock.DefaultMaxOffset));
+        services.AddSingleton(provider => new DatabaseTime(
+            provider.GetRequiredService<TimeProvider>(),
+            HybridLogicalClock.DefaultMaxOffset
+        ));
+        services.AddSingleton(provider => new HybridLogicalClock(
+            provider.GetRequiredService<DatabaseTime>(),
+            HybridLogicalClock.DefaultMaxOffset
+        ));
         services.AddSingleton<FarNodes>();
         services.AddSingleton<LiveNodes>();
         services.AddPart<SilentNodes>();

@@ -11,35 +11,50 @@ public sealed class GrainDbOptions
     private const int MaxTimeoutSeconds = 60;
 
     /// <summary>
-    /// Name of the node and of its silo: 1 to 64 of <c>a-z A-Z 0-9 - _ .</c>, not beginning with a dot. Required. Each silo has its own, and keeps it with its data.
+    /// Name of the node and of its silo: 1 to 64 of <c>a-z A-Z 0-9 - _ .</c>, not beginning with a dot. Required. Each
+    /// silo has its own, and keeps it with its data.
     /// </summary>
     public string Node { get; set; } = "";
 
     /// <summary>The node keeps its files in the folder <see cref="Node"/> of this directory. Required.</summary>
     public string DataDirectory { get; set; } = "";
 
-    /// <summary>The 1, 3, 5 or 7 nodes that create the database. Required. Every node has the same list in the same order, for ever.</summary>
+    /// <summary>
+    /// The 1, 3, 5 or 7 nodes that create the database. Required. Every node has the same list in the same order, for
+    /// ever.
+    /// </summary>
     public IReadOnlyList<string> Bootstrap { get; set; } = [];
 
-    /// <summary>Relative capacity: above 0, at most 1000. The database stores it when the node first joins, and ignores later values.</summary>
+    /// <summary>
+    /// Relative capacity: above 0, at most 1000. The database stores it when the node first joins, and ignores later
+    /// values.
+    /// </summary>
     public double Weight { get; set; } = 1;
 
-    /// <summary>The port of 127.0.0.1 at which the node serves the HTTP API, without API keys; null for no HTTP.</summary>
+    /// <summary>
+    /// The port of 127.0.0.1 at which the node serves the HTTP API, without API keys; null for no HTTP.
+    /// </summary>
     public int? HttpPort { get; set; }
 
     /// <summary>The directory of backups; null if this node neither backs up nor restores.</summary>
     public string? BackupDirectory { get; set; }
 
-    /// <summary>Time limit of a call of <see cref="LocalDatabase"/>, from 1 ms to 60 s; 10 s by default. A transaction is repeated for this long.</summary>
+    /// <summary>
+    /// Time limit of a call of <see cref="LocalDatabase"/>, from 1 ms to 60 s; 10 s by default. A transaction is
+    /// repeated for this long.
+    /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Called once, with the reason, when the silo was declared dead or Orleans met another fatal error. Orleans ends the process when the task is complete, or
-    /// after 5 s. Do not call grains or the database here.
+    /// Called once, with the reason, when the silo was declared dead or Orleans met another fatal error. Orleans ends
+    /// the process when the task is complete, or after 5 s. Do not call grains or the database here.
     /// </summary>
     public Func<string, Task>? OnLost { get; set; }
 
-    /// <summary>Changes rarer settings, such as the memory budget, the largest value or the services of sagas. Their values are not checked.</summary>
+    /// <summary>
+    /// Changes rarer settings, such as the memory budget, the largest value or the services of sagas. Their values are
+    /// not checked.
+    /// </summary>
     public Action<NodeOptions, StorageOptions>? ConfigureNode { get; set; }
 
     /// <summary>Returns the first wrong setting with its bound; null if all are right.</summary>
@@ -50,27 +65,37 @@ public sealed class GrainDbOptions
             return $"{nameof(Node)} is '{Node}'; it must be {nameBound}";
         if (string.IsNullOrWhiteSpace(DataDirectory))
             return $"{nameof(DataDirectory)} is empty; it must name a directory that outlives the process";
-        if (Bootstrap is not { Count: <= NodeOptions.MaxBootstrapNodes } || Bootstrap.Count % 2 == 0 || Bootstrap.Distinct().Count() != Bootstrap.Count)
-            return $"{nameof(Bootstrap)} is '{string.Join(',', Bootstrap ?? [])}'; it must name an odd number of different nodes, at most {NodeOptions.MaxBootstrapNodes}";
+        if (
+            Bootstrap is not { Count: <= NodeOptions.MaxBootstrapNodes }
+            || Bootstrap.Count % 2 == 0
+            || Bootstrap.Distinct().Count() != Bootstrap.Count
+        )
+            return $"{nameof(Bootstrap)} is '{string.Join(',', Bootstrap ?? [])}'; "
+                + $"it must name an odd number of different nodes, at most {NodeOptions.MaxBootstrapNodes}";
         if (!Bootstrap.All(IsName))
             return $"{nameof(Bootstrap)} has '{Bootstrap.First(name => !IsName(name))}'; each name must be {nameBound}";
         if (Weight is not (> 0 and <= MaxWeight))
             return $"{nameof(Weight)} is {Weight}; it must be above 0 and at most {MaxWeight}";
         if (HttpPort is < 1 or > IPEndPoint.MaxPort)
             return $"{nameof(HttpPort)} is {HttpPort}; it must be from 1 to {IPEndPoint.MaxPort}, or null for no HTTP";
-        return Timeout.TotalMilliseconds < 1 || Timeout.TotalSeconds > MaxTimeoutSeconds ? $"{nameof(Timeout)} is {Timeout}; it must be from 1 ms to {MaxTimeoutSeconds} s" : null;
+        return Timeout.TotalMilliseconds < 1 || Timeout.TotalSeconds > MaxTimeoutSeconds
+            ? $"{nameof(Timeout)} is {Timeout}; it must be from 1 ms to {MaxTimeoutSeconds} s"
+            : null;
     }
 
-    internal NodeOptions ToNodeOptions() => new()
-    {
-        Name = Node,
-        DataDirectory = Path.GetFullPath(Path.Combine(DataDirectory, Node)),
-        BootstrapNodes = [.. Bootstrap],
-        Weight = Weight,
-        HttpEndpoint = HttpPort is { } port ? $"http://{IPAddress.Loopback}:{port}" : null,
-        BackupDirectory = string.IsNullOrEmpty(BackupDirectory) ? null : Path.GetFullPath(BackupDirectory),
-    };
+    internal NodeOptions ToNodeOptions() =>
+        new()
+        {
+            Name = Node,
+            DataDirectory = Path.GetFullPath(Path.Combine(DataDirectory, Node)),
+            BootstrapNodes = [.. Bootstrap],
+            Weight = Weight,
+            HttpEndpoint = HttpPort is { } port ? $"http://{IPAddress.Loopback}:{port}" : null,
+            BackupDirectory = string.IsNullOrEmpty(BackupDirectory) ? null : Path.GetFullPath(BackupDirectory),
+        };
 
     private static bool IsName(string? text) =>
-        text is { Length: > 0 and <= MaxNameLength } && text[0] != '.' && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+        text is { Length: > 0 and <= MaxNameLength }
+        && text[0] != '.'
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 }

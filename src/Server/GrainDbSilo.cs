@@ -9,7 +9,9 @@ namespace GrainDb.Server;
 /// <summary>Makes a silo a node of a database.</summary>
 public static class GrainDbSilo
 {
-    /// <summary>The program's own minimum of the thread pool. It is read once, because nodes raise the minimum while they run.</summary>
+    /// <summary>
+    /// The program's own minimum of the thread pool. It is read once, because nodes raise the minimum while they run.
+    /// </summary>
     private static readonly Lazy<int> PoolMinimum = new(() =>
     {
         ThreadPool.GetMinThreads(out var workers, out _);
@@ -17,11 +19,13 @@ public static class GrainDbSilo
     });
 
     /// <summary>
-    /// Adds a node to the silo, and <see cref="LocalDatabase"/> to its services. Every silo of the cluster must call this. The silo gets the node's name, and keeps
-    /// its clustering, endpoints and other settings.
+    /// Adds a node to the silo, and <see cref="LocalDatabase"/> to its services. Every silo of the cluster must call
+    /// this. The silo gets the node's name, and keeps its clustering, endpoints and other settings.
     /// </summary>
     /// <param name="silo">The silo.</param>
-    /// <param name="configure">Sets at least the node's name, its directory and the bootstrap nodes. It runs at once.</param>
+    /// <param name="configure">
+    /// Sets at least the node's name, its directory and the bootstrap nodes. It runs at once.
+    /// </param>
     /// <exception cref="ArgumentException">A setting is wrong.</exception>
     /// <exception cref="InvalidOperationException">The silo already has a node.</exception>
     public static ISiloBuilder AddGrainDb(this ISiloBuilder silo, Action<GrainDbOptions> configure)
@@ -41,9 +45,12 @@ public static class GrainDbSilo
         var threads = PoolMinimum.Value; // before the first use of DiskThreads replaces it
         DiskThreads.OfProcess.KeepAtLeast(threads);
         silo.AddGrainDbNode(node, storage);
-        services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name); // nodes find each other by this name, so no later setting may replace it
+        // Nodes find each other by this name, so no later setting may replace it.
+        services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
         services.AddPart<NameCheck>();
-        services.AddSingleton(provider => new LocalDatabase(ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)));
+        services.AddSingleton(provider => new LocalDatabase(
+            ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)
+        ));
         if (options.HttpPort is { } port)
             services.AddHostedService(provider => new LoopbackHttp(provider, port));
         if (options.OnLost is { } onLost)

@@ -8,13 +8,20 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Server;
 
-/// <summary>The whole database, through the node in this silo. Grains and other services get it by dependency injection. It is thread-safe.</summary>
+/// <summary>
+/// The whole database, through the node in this silo. Grains and other services get it by dependency injection. It is
+/// thread-safe.
+/// </summary>
 public sealed class LocalDatabase
 {
     private const int FirstPauseMilliseconds = 10;
     private const int LongestPauseMilliseconds = 1000;
 
-    private static readonly EntryFormat<byte[]> Bytes = new("application/octet-stream", value => [.. value], stored => stored.ToArray());
+    private static readonly EntryFormat<byte[]> Bytes = new(
+        "application/octet-stream",
+        value => [.. value],
+        stored => stored.ToArray()
+    );
 
     private readonly NodeAccess _node;
 
@@ -24,43 +31,75 @@ public sealed class LocalDatabase
     public LocalKeyspace<byte[]> Keyspace(string name) => new(_node, name, Bytes);
 
     /// <summary>A keyspace whose values are stored as JSON, with names in camel case.</summary>
-    public LocalKeyspace<T> Keyspace<T>(string name) => Keyspace(name, (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T)));
+    public LocalKeyspace<T> Keyspace<T>(string name) =>
+        Keyspace(name, (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T)));
 
     /// <summary>A keyspace whose values are stored as JSON, as <paramref name="type"/> describes them.</summary>
     public LocalKeyspace<T> Keyspace<T>(string name, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return new(_node, name, new("application/json", value => JsonSerializer.SerializeToUtf8Bytes(value, type), stored => JsonSerializer.Deserialize(stored.Span, type)!));
+        return new(
+            _node,
+            name,
+            new(
+                "application/json",
+                value => JsonSerializer.SerializeToUtf8Bytes(value, type),
+                stored => JsonSerializer.Deserialize(stored.Span, type)!
+            )
+        );
     }
 
-    /// <summary>Creates a strong keyspace with the default settings. One that exists keeps its settings, so a program can call this at every start.</summary>
-    /// <exception cref="GrainDbException">The name is invalid or belongs to an eventual keyspace, or the database did not answer.</exception>
+    /// <summary>
+    /// Creates a strong keyspace with the default settings. One that exists keeps its settings, so a program can call
+    /// this at every start.
+    /// </summary>
+    /// <exception cref="GrainDbException">
+    /// The name is invalid or belongs to an eventual keyspace, or the database did not answer.
+    /// </exception>
     public async Task CreateKeyspaceAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
         KeyspaceBinder.CheckName(name);
         try
         {
-            await _node.RunAsync(async () => await _node.Keyspaces.CreateAsync(new KeyspaceDescriptor { Name = name }, cancellationToken), cancellationToken);
+            await _node.RunAsync(
+                async () =>
+                    await _node.Keyspaces.CreateAsync(new KeyspaceDescriptor { Name = name }, cancellationToken),
+                cancellationToken
+            );
         }
         catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.KeyspaceExists)
         {
             // The catalog also refuses if only settings differ, which an operator may have changed.
-            if (await _node.RunAsync(async () => await _node.Keyspaces.GetAsync(name, cancellationToken), cancellationToken) is not { Family: KeyspaceFamily.Strong })
+            if (
+                await _node.RunAsync(
+                    async () => await _node.Keyspaces.GetAsync(name, cancellationToken),
+                    cancellationToken
+                )
+                is not { Family: KeyspaceFamily.Strong }
+            )
                 throw;
         }
     }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
-    /// Runs reads and writes of any keys that take effect together. After a conflict <b>the whole delegate runs again</b>, so it should do nothing else that lasts.
-    /// If it throws, nothing is written. Called from a grain, it runs in that grain.
+    /// Runs reads and writes of any keys that take effect together. After a conflict <b>the whole delegate runs
+    /// again</b>, so it should do nothing else that lasts. If it throws, nothing is written. Called from a grain, it
+    /// runs in that grain.
     /// </summary>
     /// <param name="work">What to do in the transaction, within 30 s.</param>
     /// <param name="isolation">Null for the strictest default of the keyspaces that it touches.</param>
     /// <param name="cancellationToken">Ends the call. A commit that has begun can still take effect.</param>
-    /// <exception cref="GrainDbException">It met conflicts until <see cref="GrainDbOptions.Timeout"/>, or failed. The outcome says whether it is committed.</exception>
-    public async Task<T> TransactAsync<T>(Func<LocalTransaction, Task<T>> work, IsolationLevel? isolation = null, CancellationToken cancellationToken = default)
+    /// <exception cref="GrainDbException">
+    /// It met conflicts until <see cref="GrainDbOptions.Timeout"/>, or failed. The outcome says whether it is
+    /// committed.
+    /// </exception>
+    public async Task<T> TransactAsync<T>(
+        Func<LocalTransaction, Task<T>> work,
+        IsolationLevel? isolation = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         var began = Stopwatch.GetTimestamp();
@@ -70,15 +109,21 @@ public sealed class LocalDatabase
             {
                 return await LocalTransaction.AttemptAsync(_node, work, isolation, cancellationToken);
             }
-            catch (GrainDbException exception) when (MayRunAgain(exception.Failure) && Stopwatch.GetElapsedTime(began) < _node.Timeout)
+            catch (GrainDbException exception)
+                when (MayRunAgain(exception.Failure) && Stopwatch.GetElapsedTime(began) < _node.Timeout)
             {
-                await Task.Delay(Random.Shared.Next(pause), cancellationToken); // random, so that the same transactions do not meet again
+                // Random, so that the same transactions do not meet again.
+                await Task.Delay(Random.Shared.Next(pause), cancellationToken);
             }
         }
     }
 
     /// <inheritdoc cref="TransactAsync{T}"/>
-    public Task TransactAsync(Func<LocalTransaction, Task> work, IsolationLevel? isolation = null, CancellationToken cancellationToken = default)
+    public Task TransactAsync(
+        Func<LocalTransaction, Task> work,
+        IsolationLevel? isolation = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(work);
         return TransactAsync(
@@ -88,15 +133,21 @@ public sealed class LocalDatabase
                 return true;
             },
             isolation,
-            cancellationToken);
+            cancellationToken
+        );
     }
 #pragma warning restore RS0026
 
-    /// <summary>Completes when the node has joined the database. A new database waits for all bootstrap nodes.</summary>
-    public Task WaitUntilReadyAsync(CancellationToken cancellationToken = default) => _node.Cluster.WaitUntilReadyAsync(cancellationToken);
+    /// <summary>
+    /// Completes when the node has joined the database. A new database waits for all bootstrap nodes.
+    /// </summary>
+    public Task WaitUntilReadyAsync(CancellationToken cancellationToken = default) =>
+        _node.Cluster.WaitUntilReadyAsync(cancellationToken);
 
     /// <summary>Returns why the node cannot serve now, or null if it can. Use it in a readiness probe.</summary>
-    public Task<string?> WhyNotReadyAsync(CancellationToken cancellationToken = default) => _node.Cluster.GetReadinessAsync(cancellationToken);
+    public Task<string?> WhyNotReadyAsync(CancellationToken cancellationToken = default) =>
+        _node.Cluster.GetReadinessAsync(cancellationToken);
 
-    private static bool MayRunAgain(Failure failure) => failure.Outcome == Outcome.NotApplied && (failure.Retryable || failure.Code == ErrorCode.TransactionExpired);
+    private static bool MayRunAgain(Failure failure) =>
+        failure.Outcome == Outcome.NotApplied && (failure.Retryable || failure.Code == ErrorCode.TransactionExpired);
 }

@@ -14,6 +14,9 @@ public sealed class LocalEntry<T>
     /// <summary>The value. It is a copy, so changing it changes nothing in the database.</summary>
     public T Value { get; }
 
-    /// <summary>The version, for <see cref="LocalKeyspace{T}.TryUpdateAsync"/>. Zero for a value that the reading transaction wrote itself.</summary>
+    /// <summary>
+    /// The version, for <see cref="LocalKeyspace{T}.TryUpdateAsync"/>. Zero for a value that the reading transaction
+    /// wrote itself.
+    /// </summary>
     public Timestamp Version { get; }
 }

@@ -6,8 +6,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Server;
 
 /// <summary>
-/// A strong keyspace with values of one type. It is thread-safe. Keys are text of 1 to 4096 bytes in UTF-8. A call throws <see cref="GrainDbException"/> if the
-/// database refuses it or does not answer in time. A cancelled write can still take effect.
+/// A strong keyspace with values of one type. It is thread-safe. Keys are text of 1 to 4096 bytes in UTF-8. A call
+/// throws <see cref="GrainDbException"/> if the database refuses it or does not answer in time. A cancelled write can
+/// still take effect.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 public sealed class LocalKeyspace<T>
@@ -29,42 +30,79 @@ public sealed class LocalKeyspace<T>
     public async ValueTask<LocalEntry<T>?> GetAsync(string key, CancellationToken cancellationToken = default) =>
         Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
 
-    /// <summary>Stores a value, and returns its version. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.</summary>
-    public async Task<Timestamp> PutAsync(string key, T value, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        NodeAccess.Require(await WriteAsync(Format.Put(key, value, ttl), cancellationToken)).Version;
+    /// <summary>
+    /// Stores a value, and returns its version. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after
+    /// that time.
+    /// </summary>
+    public async Task<Timestamp> PutAsync(
+        string key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => NodeAccess.Require(await WriteAsync(Format.Put(key, value, ttl), cancellationToken)).Version;
 
     /// <summary>Like <see cref="PutAsync"/>, but returns null and stores nothing if the key exists.</summary>
-    public Task<Timestamp?> TryAddAsync(string key, T value, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.NotExists, Timestamp.Zero), cancellationToken);
+    public Task<Timestamp?> TryAddAsync(
+        string key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.NotExists, Timestamp.Zero), cancellationToken);
 
-    /// <summary>Like <see cref="PutAsync"/>, but returns null and stores nothing unless the key has this version.</summary>
-    public Task<Timestamp?> TryUpdateAsync(string key, T value, Timestamp version, TimeSpan? ttl = null, CancellationToken cancellationToken = default) =>
-        TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.VersionEquals, version), cancellationToken);
+    /// <summary>
+    /// Like <see cref="PutAsync"/>, but returns null and stores nothing unless the key has this version.
+    /// </summary>
+    public Task<Timestamp?> TryUpdateAsync(
+        string key,
+        T value,
+        Timestamp version,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.VersionEquals, version), cancellationToken);
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     public async Task DeleteAsync(string key, CancellationToken cancellationToken = default) =>
         NodeAccess.Require(await WriteAsync(KeyText.Deletion(key), cancellationToken));
 
     /// <summary>Deletes a key if it has this version, and returns whether it did.</summary>
-    public async Task<bool> TryDeleteAsync(string key, Timestamp version, CancellationToken cancellationToken = default) =>
-        await TryWriteAsync(KeyText.Deletion(key), new(ConditionKind.VersionEquals, version), cancellationToken) is not null;
+    public async Task<bool> TryDeleteAsync(
+        string key,
+        Timestamp version,
+        CancellationToken cancellationToken = default
+    ) =>
+        await TryWriteAsync(KeyText.Deletion(key), new(ConditionKind.VersionEquals, version), cancellationToken)
+            is not null;
 
-    /// <summary>Reads the keys with a prefix from one snapshot. They come in their order, unless the keyspace is partitioned by hash.</summary>
-    /// <exception cref="System.Text.DecoderFallbackException">Another client has stored a key there that is not UTF-8.</exception>
-    public async IAsyncEnumerable<LocalEntry<T>> ScanAsync(string prefix = "", [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    /// <summary>
+    /// Reads the keys with a prefix from one snapshot. They come in their order, unless the keyspace is partitioned by
+    /// hash.
+    /// </summary>
+    /// <exception cref="System.Text.DecoderFallbackException">
+    /// Another client has stored a key there that is not UTF-8.
+    /// </exception>
+    public async IAsyncEnumerable<LocalEntry<T>> ScanAsync(
+        string prefix = "",
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         var query = KeyText.FirstPage(prefix);
         do
         {
-            var page = await _node.RunAsync(() => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken), cancellationToken);
+            var page = await _node.RunAsync(
+                () => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken),
+                cancellationToken
+            );
             foreach (var row in NodeAccess.Require(page).Items)
                 yield return Format.Read(row);
             query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        }
-        while (query.ResumeKey is not null);
+        } while (query.ResumeKey is not null);
     }
 
-    private async Task<Timestamp?> TryWriteAsync(KeyWrite write, WriteCondition condition, CancellationToken cancellationToken)
+    private async Task<Timestamp?> TryWriteAsync(
+        KeyWrite write,
+        WriteCondition condition,
+        CancellationToken cancellationToken
+    )
     {
         var result = await WriteAsync(write with { Condition = condition }, cancellationToken);
         return result.Failure is { Code: ErrorCode.VersionMismatch } ? null : NodeAccess.Require(result).Version;
@@ -72,8 +110,15 @@ public sealed class LocalKeyspace<T>
 
     private Task<WriteResult> WriteAsync(KeyWrite write, CancellationToken cancellationToken)
     {
-        // With an idempotency key, the store repeats a write whose leader died. No other request has this key, so the hash need not tell requests apart.
-        var options = new WriteOptions(WriteLevel.Quorum, new IdempotencyStamp(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default));
-        return _node.RunAsync(() => _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken), cancellationToken);
+        // With an idempotency key, the store repeats a write whose leader died. No other request has this key, so the
+        // hash need not tell requests apart.
+        var options = new WriteOptions(
+            WriteLevel.Quorum,
+            new IdempotencyStamp(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default)
+        );
+        return _node.RunAsync(
+            () => _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken),
+            cancellationToken
+        );
     }
 }

@@ -4,20 +4,27 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Server;
 
-/// <summary>One attempt of a transaction. It reads one snapshot and its own writes. Await each call, and let its exceptions pass.</summary>
+/// <summary>
+/// One attempt of a transaction. It reads one snapshot and its own writes. Await each call, and let its exceptions
+/// pass.
+/// </summary>
 public sealed class LocalTransaction
 {
     private readonly NodeAccess _node;
     private readonly TransactionId _id;
     private readonly CancellationToken _cancellation;
 
-    private LocalTransaction(NodeAccess node, TransactionId id, CancellationToken cancellation) => (_node, _id, _cancellation) = (node, id, cancellation);
+    private LocalTransaction(NodeAccess node, TransactionId id, CancellationToken cancellation) =>
+        (_node, _id, _cancellation) = (node, id, cancellation);
 
     /// <summary>Reads a key. Returns null if it does not exist.</summary>
     public async Task<LocalEntry<T>?> GetAsync<T>(LocalKeyspace<T> keyspace, string key)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        var result = await _node.RunAsync(() => _node.Transactions.ReadAsync(_id, keyspace.Name, KeyText.Encode(key), _node.Timeout, _cancellation), _cancellation);
+        var result = await _node.RunAsync(
+            () => _node.Transactions.ReadAsync(_id, keyspace.Name, KeyText.Encode(key), _node.Timeout, _cancellation),
+            _cancellation
+        );
         return keyspace.Format.Read(key, NodeAccess.Require(result));
     }
 
@@ -28,15 +35,19 @@ public sealed class LocalTransaction
         var query = KeyText.FirstPage(prefix);
         do
         {
-            var page = await _node.RunAsync(() => _node.Transactions.ScanAsync(_id, keyspace.Name, query, _node.Timeout, _cancellation), _cancellation);
+            var page = await _node.RunAsync(
+                () => _node.Transactions.ScanAsync(_id, keyspace.Name, query, _node.Timeout, _cancellation),
+                _cancellation
+            );
             foreach (var row in NodeAccess.Require(page).Items)
                 yield return keyspace.Format.Read(row);
             query = query with { ResumeKey = page.ResumeKey };
-        }
-        while (query.ResumeKey is not null);
+        } while (query.ResumeKey is not null);
     }
 
-    /// <summary>Stores a value at the commit. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.</summary>
+    /// <summary>
+    /// Stores a value at the commit. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.
+    /// </summary>
     public Task PutAsync<T>(LocalKeyspace<T> keyspace, string key, T value, TimeSpan? ttl = null)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
@@ -51,10 +62,27 @@ public sealed class LocalTransaction
     }
 
     /// <summary>Begins a transaction, runs the work on the caller's scheduler, and commits.</summary>
-    internal static async Task<T> AttemptAsync<T>(NodeAccess node, Func<LocalTransaction, Task<T>> work, IsolationLevel? isolation, CancellationToken cancellationToken)
+    internal static async Task<T> AttemptAsync<T>(
+        NodeAccess node,
+        Func<LocalTransaction, Task<T>> work,
+        IsolationLevel? isolation,
+        CancellationToken cancellationToken
+    )
     {
-        var options = new TransactionOptions(isolation, ReadOnly: false, Timestamp.Zero, TransactionLimits.DefaultDuration);
-        var id = NodeAccess.Require(await node.RunAsync(async () => await node.Transactions.BeginAsync(options, node.Timeout, cancellationToken), cancellationToken)).Id;
+        var options = new TransactionOptions(
+            isolation,
+            ReadOnly: false,
+            Timestamp.Zero,
+            TransactionLimits.DefaultDuration
+        );
+        var id = NodeAccess
+            .Require(
+                await node.RunAsync(
+                    async () => await node.Transactions.BeginAsync(options, node.Timeout, cancellationToken),
+                    cancellationToken
+                )
+            )
+            .Id;
         T result;
         try
         {
@@ -63,17 +91,31 @@ public sealed class LocalTransaction
         catch
         {
             // If the rollback fails, the transaction expires without a commit.
-            await node.RunAsync(async () => await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None), CancellationToken.None);
+            await node.RunAsync(
+                async () => await node.Transactions.RollbackAsync(id, node.Timeout, CancellationToken.None),
+                CancellationToken.None
+            );
             throw;
         }
 
-        NodeAccess.Require(await node.RunAsync(async () => await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, cancellationToken), cancellationToken));
+        NodeAccess.Require(
+            await node.RunAsync(
+                async () => await node.Transactions.CommitAsync(id, idempotency: null, node.Timeout, cancellationToken),
+                cancellationToken
+            )
+        );
         return result;
     }
 
     private async Task WriteAsync(string keyspace, KeyWrite write)
     {
-        if (await _node.RunAsync(() => _node.Transactions.WriteAsync(_id, keyspace, write, _node.Timeout, _cancellation), _cancellation) is { } failure)
+        if (
+            await _node.RunAsync(
+                () => _node.Transactions.WriteAsync(_id, keyspace, write, _node.Timeout, _cancellation),
+                _cancellation
+            ) is
+            { } failure
+        )
             throw new GrainDbException(failure);
     }
 }

@@ -7,7 +7,13 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Server;
 
 /// <summary>Calls the node's stores for code that may run in a grain, and before the node is ready.</summary>
-internal sealed class NodeAccess(IKeyValueStore keys, ITransactionStore transactions, IKeyspaceCatalog keyspaces, IClusterView cluster, TimeSpan timeout)
+internal sealed class NodeAccess(
+    IKeyValueStore keys,
+    ITransactionStore transactions,
+    IKeyspaceCatalog keyspaces,
+    IClusterView cluster,
+    TimeSpan timeout
+)
 {
     private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
 
@@ -29,17 +35,31 @@ internal sealed class NodeAccess(IKeyValueStore keys, ITransactionStore transact
     public async ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken)
     {
         await EnterAsync(cancellationToken);
-        return Require(await keys.ReadAsync(keyspace, key, Timestamp.Zero, ReadConsistency.Linearizable, timeout, cancellationToken));
+        return Require(
+            await keys.ReadAsync(
+                keyspace,
+                key,
+                Timestamp.Zero,
+                ReadConsistency.Linearizable,
+                timeout,
+                cancellationToken
+            )
+        );
     }
 
-    /// <summary>Runs a call in the thread pool. On the scheduler of a busy grain, work that other callers wait for would wait too.</summary>
-    public Task<T> RunAsync<T>(Func<ValueTask<T>> call, CancellationToken cancellationToken) => Task.Run(
-        async () =>
-        {
-            await EnterAsync(cancellationToken);
-            return await call();
-        },
-        cancellationToken);
+    /// <summary>
+    /// Runs a call in the thread pool. On the scheduler of a busy grain, work that other callers wait for would wait
+    /// too.
+    /// </summary>
+    public Task<T> RunAsync<T>(Func<ValueTask<T>> call, CancellationToken cancellationToken) =>
+        Task.Run(
+            async () =>
+            {
+                await EnterAsync(cancellationToken);
+                return await call();
+            },
+            cancellationToken
+        );
 
     /// <summary>Not async, so that the request context stays empty until the calling method returns.</summary>
     private Task EnterAsync(CancellationToken cancellationToken)
@@ -49,7 +69,9 @@ internal sealed class NodeAccess(IKeyValueStore keys, ITransactionStore transact
         return _ready.IsCompletedSuccessfully ? Task.CompletedTask : WaitUntilReadyAsync(cancellationToken);
     }
 
-    /// <summary>Grains get calls as soon as the silo is active. A new database has no keyspaces yet at that time.</summary>
+    /// <summary>
+    /// Grains get calls as soon as the silo is active. A new database has no keyspaces yet at that time.
+    /// </summary>
     private async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
         try
@@ -59,7 +81,9 @@ internal sealed class NodeAccess(IKeyValueStore keys, ITransactionStore transact
         catch (TimeoutException)
         {
             if (await cluster.GetReadinessAsync(cancellationToken) is { } reason)
-                throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"the node is not ready: {reason}"));
+                throw new GrainDbException(
+                    Failure.NotApplied(ErrorCode.Unavailable, $"the node is not ready: {reason}")
+                );
         }
     }
 }

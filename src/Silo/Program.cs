@@ -27,10 +27,16 @@ try
             return ExitCode.Success;
         case Invocation.Serve serve:
             var configuration = ConfigurationSources.Load(serve);
-            var options = EarlierDataDirectory.Resolve(ServerOptionsReader.Read(configuration, serve.Settings), Environment.CurrentDirectory, Console.Error);
+            var options = EarlierDataDirectory.Resolve(
+                ServerOptionsReader.Read(configuration, serve.Settings),
+                Environment.CurrentDirectory,
+                Console.Error
+            );
             SocketThreads.Choose();
             using (var shutdown = new ShutdownSignal())
-            await using (var server = new Server(options, configuration, Console.Out, Console.Error, TimeProvider.System))
+            await using (
+                var server = new Server(options, configuration, Console.Out, Console.Error, TimeProvider.System)
+            )
                 return await server.RunAsync(shutdown);
         default:
             throw new InvalidOperationException("unknown invocation");

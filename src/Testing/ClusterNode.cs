@@ -18,7 +18,10 @@ public sealed class ClusterNode
         Http = new HttpClient { BaseAddress = Address };
     }
 
-    /// <summary>The name that the database has for it: <c>node1</c>, <c>node2</c> and so on; with regions <c>eu1</c>, <c>us1</c> and so on.</summary>
+    /// <summary>
+    /// The name that the database has for it: <c>node1</c>, <c>node2</c> and so on; with regions <c>eu1</c>, <c>us1</c>
+    /// and so on.
+    /// </summary>
     public string Name { get; }
 
     /// <summary>Its region; <c>local</c> in a cluster without regions.</summary>
@@ -30,15 +33,28 @@ public sealed class ClusterNode
     /// <summary>A client for <see cref="Address"/>. It belongs to the cluster, so do not dispose it.</summary>
     public HttpClient Http { get; }
 
-    /// <summary>Whether it runs: it was neither killed, nor did it end because the other nodes declared it dead.</summary>
-    public bool IsRunning => !IsKilled && _silo is { IsActive: true } silo && !silo.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested;
+    /// <summary>
+    /// Whether it runs: it was neither killed, nor did it end because the other nodes declared it dead.
+    /// </summary>
+    public bool IsRunning =>
+        !IsKilled
+        && _silo is { IsActive: true } silo
+        && !silo
+            .ServiceProvider.GetRequiredService<IHostApplicationLifetime>()
+            .ApplicationStopping.IsCancellationRequested;
 
     /// <summary>
-    /// The services of the node's silo: <see cref="IGrainFactory"/> and <see cref="IClusterClient"/>, the interfaces of <c>GrainDb.Interfaces</c> such as
-    /// <c>IKeyValueStore</c>, and what <see cref="GrainDbClusterOptions.ConfigureNode"/> added. Every start of the node makes new ones.
+    /// The services of the node's silo: <see cref="IGrainFactory"/> and <see cref="IClusterClient"/>, the interfaces of
+    /// <c>GrainDb.Interfaces</c> such as <c>IKeyValueStore</c>, and what
+    /// <see cref="GrainDbClusterOptions.ConfigureNode"/> added. Every start of the node makes new ones.
     /// </summary>
     /// <exception cref="InvalidOperationException">The node does not run.</exception>
-    public IServiceProvider Services => IsRunning ? Silo.ServiceProvider : throw new InvalidOperationException($"{Name} does not run; {nameof(GrainDbCluster.RestartAsync)} starts it again");
+    public IServiceProvider Services =>
+        IsRunning
+            ? Silo.ServiceProvider
+            : throw new InvalidOperationException(
+                $"{Name} does not run; {nameof(GrainDbCluster.RestartAsync)} starts it again"
+            );
 
     internal IPEndPoint EndPoint { get; }
 

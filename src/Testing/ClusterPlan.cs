@@ -11,11 +11,15 @@ internal sealed record ClusterPlan
     public required IReadOnlyList<(string Name, double Weight)> Nodes { get; init; }
 
     /// <summary>The region of each node; empty for a cluster without regions.</summary>
-    public IReadOnlyDictionary<string, string> Regions { get; init; } = new Dictionary<string, string>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> Regions { get; init; } =
+        new Dictionary<string, string>(StringComparer.Ordinal);
 
     public required string DataDirectory { get; init; }
 
-    /// <summary>Whether the directory is deleted with the cluster. Nothing needs to reach the disk then: what a killed node wrote is in the memory of the machine.</summary>
+    /// <summary>
+    /// Whether the directory is deleted with the cluster. Nothing needs to reach the disk then: what a killed node
+    /// wrote is in the memory of the machine.
+    /// </summary>
     public bool IsTemporary { get; init; }
 
     public StorageOptions Storage { get; init; } = new();
@@ -33,22 +37,49 @@ internal sealed record ClusterPlan
     public static ClusterPlan For(GrainDbClusterOptions options)
     {
         if (options.Nodes is < 1 or > MaxNodes)
-            throw new ArgumentException($"{nameof(options.Nodes)} is {options.Nodes}; it must be from 1 to {MaxNodes}", nameof(options));
+            throw new ArgumentException(
+                $"{nameof(options.Nodes)} is {options.Nodes}; it must be from 1 to {MaxNodes}",
+                nameof(options)
+            );
         if (options.Patience <= TimeSpan.Zero)
-            throw new ArgumentException($"{nameof(options.Patience)} is {options.Patience}; it must be longer than nothing", nameof(options));
+            throw new ArgumentException(
+                $"{nameof(options.Patience)} is {options.Patience}; it must be longer than nothing",
+                nameof(options)
+            );
         if (options.Regions.Count * options.Nodes > MaxNodes)
-            throw new ArgumentException($"{options.Regions.Count} regions of {options.Nodes} nodes are more than {MaxNodes} nodes", nameof(options));
-        if (options.Regions.Any(region => region.Length == 0 || !region.All(char.IsAsciiLetterLower) || options.Regions.Count(other => other == region) > 1))
-            throw new ArgumentException($"{nameof(options.Regions)} must be different names of lower-case letters", nameof(options));
+            throw new ArgumentException(
+                $"{options.Regions.Count} regions of {options.Nodes} nodes are more than {MaxNodes} nodes",
+                nameof(options)
+            );
+        if (
+            options.Regions.Any(region =>
+                region.Length == 0
+                || !region.All(char.IsAsciiLetterLower)
+                || options.Regions.Count(other => other == region) > 1
+            )
+        )
+            throw new ArgumentException(
+                $"{nameof(options.Regions)} must be different names of lower-case letters",
+                nameof(options)
+            );
 
-        var nodes = options.Regions.DefaultIfEmpty("node").SelectMany(region => Enumerable.Range(1, options.Nodes).Select(number => (Name: $"{region}{number}", Region: region))).ToList();
+        var nodes = options
+            .Regions.DefaultIfEmpty("node")
+            .SelectMany(region =>
+                Enumerable.Range(1, options.Nodes).Select(number => (Name: $"{region}{number}", Region: region))
+            )
+            .ToList();
         var storage = new StorageOptions();
         storage.MemoryBudgetBytes /= nodes.Count;
         return new ClusterPlan
         {
             Nodes = [.. nodes.Select(node => (node.Name, 1.0))],
-            Regions = nodes.Where(_ => options.Regions.Count > 0).ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal),
-            DataDirectory = options.DataDirectory is { } given ? RequireSameSize(Path.GetFullPath(given), nodes.Count) : Directory.CreateTempSubdirectory("graindb-").FullName,
+            Regions = nodes
+                .Where(_ => options.Regions.Count > 0)
+                .ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal),
+            DataDirectory = options.DataDirectory is { } given
+                ? RequireSameSize(Path.GetFullPath(given), nodes.Count)
+                : Directory.CreateTempSubdirectory("graindb-").FullName,
             IsTemporary = options.DataDirectory is null,
             Storage = storage,
             ConfigureNode = (_, silo) => options.ConfigureNode?.Invoke(silo),
@@ -60,8 +91,18 @@ internal sealed record ClusterPlan
     private static string RequireSameSize(string directory, int nodes)
     {
         var known = Directory.Exists(directory)
-            ? Directory.GetDirectories(directory).Count(node => Path.GetFileName(node).StartsWith("node", StringComparison.Ordinal) || File.Exists(Path.Combine(node, "node.json")))
+            ? Directory
+                .GetDirectories(directory)
+                .Count(node =>
+                    Path.GetFileName(node).StartsWith("node", StringComparison.Ordinal)
+                    || File.Exists(Path.Combine(node, "node.json"))
+                )
             : 0;
-        return known == 0 || known == nodes ? directory : throw new ArgumentException($"{directory} has the data of {known} nodes, and {nodes} are to start", nameof(nodes));
+        return known == 0 || known == nodes
+            ? directory
+            : throw new ArgumentException(
+                $"{directory} has the data of {known} nodes, and {nodes} are to start",
+                nameof(nodes)
+            );
     }
 }

@@ -4,8 +4,8 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Testing;
 
 /// <summary>
-/// The files of a node that is killed at some point: from then on nothing it does reaches them, whatever its code still tries. What was written
-/// before stays, as it does for the operating system when a process dies.
+/// The files of a node that is killed at some point: from then on nothing it does reaches them, whatever its code still
+/// tries. What was written before stays, as it does for the operating system when a process dies.
 /// </summary>
 /// <param name="inner">The disk.</param>
 /// <param name="syncs">Whether writes must reach the disk: not when only processes die, and never the machine.</param>
@@ -15,7 +15,10 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
     private readonly bool _syncs = syncs;
     private volatile bool _crashed;
 
-    /// <summary>Called before a file is written or synced, with its path and whether it is synced. It may throw or wait, as a disk does.</summary>
+    /// <summary>
+    /// Called before a file is written or synced, with its path and whether it is synced. It may throw or wait, as a
+    /// disk does.
+    /// </summary>
     public Action<string, bool>? Disturbance { get; set; }
 
     /// <summary>The process is dead: the operating system gives its locks back.</summary>

@@ -2,7 +2,10 @@ using GrainDb.Grains.Links;
 
 namespace GrainDb.Testing;
 
-/// <summary>A node's way to other regions, on the <see cref="Network"/>. A cut in either direction breaks its connections, so the nodes notice it without a timeout.</summary>
+/// <summary>
+/// A node's way to other regions, on the <see cref="Network"/>. A cut in either direction breaks its connections, so
+/// the nodes notice it without a timeout.
+/// </summary>
 internal sealed class CuttableRegions(IRegionNetwork open, Network network, NetworkMember member) : IRegionNetwork
 {
     public IReadOnlyDictionary<string, string> Nodes => open.Nodes;

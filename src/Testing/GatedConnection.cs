@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Connections;
 
 namespace GrainDb.Testing;
 
-/// <summary>A connection whose bytes vanish while its network says so. A direction that lost bytes stays mute.</summary>
+/// <summary>
+/// A connection whose bytes vanish while its network says so. A direction that lost bytes stays mute.
+/// </summary>
 internal sealed class GatedConnection : IDuplexPipe
 {
     private readonly ConnectionContext _context;
@@ -30,11 +32,15 @@ internal sealed class GatedConnection : IDuplexPipe
     /// <summary>Whether bytes vanished, so that it cannot go on.</summary>
     public bool HasLost => _outgoing.IsMute || _incoming.IsMute;
 
-    public bool IsBetween(string one, string other) => (_opener.Name == one && _target.Name == other) || (_opener.Name == other && _target.Name == one);
+    public bool IsBetween(string one, string other) =>
+        (_opener.Name == one && _target.Name == other) || (_opener.Name == other && _target.Name == one);
 
     public bool IsOf(NetworkMember member) => _opener == member || _target == member;
 
-    public void Break() => _context.Abort(new ConnectionAbortedException($"the connection between {_opener.Name} and {_target.Name} was broken"));
+    public void Break() =>
+        _context.Abort(
+            new ConnectionAbortedException($"the connection between {_opener.Name} and {_target.Name} was broken")
+        );
 
     /// <summary>One direction.</summary>
     private sealed class Gate(Network network, NetworkMember from, NetworkMember to)
@@ -58,7 +64,8 @@ internal sealed class GatedConnection : IDuplexPipe
     {
         public override void AdvanceTo(SequencePosition consumed) => inner.AdvanceTo(consumed);
 
-        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => inner.AdvanceTo(consumed, examined);
+        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) =>
+            inner.AdvanceTo(consumed, examined);
 
         public override void CancelPendingRead() => inner.CancelPendingRead();
 
@@ -125,6 +132,8 @@ internal sealed class GatedConnection : IDuplexPipe
         public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
         public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>
-            gate.Swallows() ? new(new FlushResult(isCanceled: false, isCompleted: false)) : inner.FlushAsync(cancellationToken);
+            gate.Swallows()
+                ? new(new FlushResult(isCanceled: false, isCompleted: false))
+                : inner.FlushAsync(cancellationToken);
     }
 }

@@ -15,18 +15,22 @@ using Orleans.TestingHost;
 namespace GrainDb.Testing;
 
 /// <summary>
-/// A GrainDb cluster in the process of a test: real nodes, each with its files and its HTTP API. A test can kill nodes, cut them apart and set their clocks.
+/// A GrainDb cluster in the process of a test: real nodes, each with its files and its HTTP API. A test can kill nodes,
+/// cut them apart and set their clocks.
 /// <para>
-/// A call that waits for nodes fails after <see cref="GrainDbClusterOptions.Patience"/> with a <see cref="TimeoutException"/>, which has the last lines of the nodes' logs.
-/// Tests with a cluster each can run in parallel. Calls of one cluster must come one after the other, but several nodes can be killed
-/// or restarted together. If most nodes were killed, restart them together: one alone cannot serve.
+/// A call that waits for nodes fails after <see cref="GrainDbClusterOptions.Patience"/> with a
+/// <see cref="TimeoutException"/>, which has the last lines of the nodes' logs. Tests with a cluster each can run in
+/// parallel. Calls of one cluster must come one after the other, but several nodes can be killed or restarted together.
+/// If most nodes were killed, restart them together: one alone cannot serve.
 /// </para>
 /// </summary>
 public sealed class GrainDbCluster : IAsyncDisposable
 {
     private const int LinesOfEach = 40;
 
-    /// <summary>Between two looks at something that has no event to wait for: the nodes need the processors meanwhile.</summary>
+    /// <summary>
+    /// Between two looks at something that has no event to wait for: the nodes need the processors meanwhile.
+    /// </summary>
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ClusterPlan _plan;
@@ -50,7 +54,12 @@ public sealed class GrainDbCluster : IAsyncDisposable
         _plan = plan;
         _regions = plan.Regions.Count == 0 ? null : new LoopbackRegions(plan.Regions, TimeSpan.Zero);
         var nodes = new List<ClusterNode>();
-        foreach (var region in plan.Nodes.GroupBy(node => plan.Regions.GetValueOrDefault(node.Name, "local"), StringComparer.Ordinal))
+        foreach (
+            var region in plan.Nodes.GroupBy(
+                node => plan.Regions.GetValueOrDefault(node.Name, "local"),
+                StringComparer.Ordinal
+            )
+        )
         {
             var builder = new InProcessTestClusterBuilder((short)region.Count());
             builder.Options.ConfigureFileLogging = false;
@@ -59,8 +68,15 @@ public sealed class GrainDbCluster : IAsyncDisposable
 #pragma warning restore ORLEANSEXP003
             var (port, _) = builder.PortAllocator.AllocateConsecutivePortPairs(region.Count());
             nodes.AddRange(region.Select((node, index) => new ClusterNode(node.Name, region.Key, port + index)));
-            builder.ConfigureSiloHost((_, host) => host.ConfigureContainer(new DefaultServiceProviderFactory(), services => ShareMembership(services, region.Key)));
-            builder.ConfigureSilo((options, silo) => Configure(silo, nodes.FindIndex(node => node.Name == options.SiloName)));
+            builder.ConfigureSiloHost(
+                (_, host) =>
+                    host.ConfigureContainer(new DefaultServiceProviderFactory(), services =>
+                        ShareMembership(services, region.Key)
+                    )
+            );
+            builder.ConfigureSilo(
+                (options, silo) => Configure(silo, nodes.FindIndex(node => node.Name == options.SiloName))
+            );
             _silos[region.Key] = builder.Build();
         }
 
@@ -72,10 +88,16 @@ public sealed class GrainDbCluster : IAsyncDisposable
 
     internal Network Network => _plan.Network;
 
-    /// <summary>Starts a cluster, of three nodes with an empty database unless the options say otherwise, and waits until all nodes serve.</summary>
-    /// <exception cref="ArgumentException">An option is out of its bounds, or the data directory has a cluster of another size.</exception>
+    /// <summary>
+    /// Starts a cluster, of three nodes with an empty database unless the options say otherwise, and waits until all
+    /// nodes serve.
+    /// </summary>
+    /// <exception cref="ArgumentException">
+    /// An option is out of its bounds, or the data directory has a cluster of another size.
+    /// </exception>
     /// <exception cref="TimeoutException">The nodes did not serve in time.</exception>
-    public static Task<GrainDbCluster> StartAsync(GrainDbClusterOptions? options = null) => StartAsync(ClusterPlan.For(options ?? new GrainDbClusterOptions()));
+    public static Task<GrainDbCluster> StartAsync(GrainDbClusterOptions? options = null) =>
+        StartAsync(ClusterPlan.For(options ?? new GrainDbClusterOptions()));
 
     internal static async Task<GrainDbCluster> StartAsync(ClusterPlan plan)
     {
@@ -95,11 +117,11 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Kills a node: from one moment to the next it answers nobody and writes nothing, and its connections break. When the call returns, the other nodes know that
-    /// it is dead. They learn that as fast of a process on the same host.
+    /// Kills a node: from one moment to the next it answers nobody and writes nothing, and its connections break. When
+    /// the call returns, the other nodes know that it is dead. They learn that as fast of a process on the same host.
     /// <para>
-    /// What differs from <c>kill -9</c>: the code of the node runs on for a while, without effect on files and other nodes. So your own code in it may still call
-    /// what is outside the database.
+    /// What differs from <c>kill -9</c>: the code of the node runs on for a while, without effect on files and other
+    /// nodes. So your own code in it may still call what is outside the database.
     /// </para>
     /// </summary>
     /// <exception cref="InvalidOperationException">The node does not run.</exception>
@@ -114,7 +136,10 @@ public sealed class GrainDbCluster : IAsyncDisposable
         await WaitForLinksAsync();
     }
 
-    /// <summary>Starts a node again that was killed, or that the others declared dead, with the data that it left. Waits until it serves.</summary>
+    /// <summary>
+    /// Starts a node again that was killed, or that the others declared dead, with the data that it left. Waits until
+    /// it serves.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The node runs.</exception>
     /// <exception cref="TimeoutException">It did not serve in time.</exception>
     public async Task RestartAsync(ClusterNode node)
@@ -129,8 +154,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// From now on messages between two nodes get lost, and neither node is told. Both still reach the other nodes, and answer HTTP.
-    /// A node that most others do not hear is declared dead, and ends after about a minute.
+    /// From now on messages between two nodes get lost, and neither node is told. Both still reach the other nodes, and
+    /// answer HTTP. A node that most others do not hear is declared dead, and ends after about a minute.
     /// </summary>
     public Task CutAsync(ClusterNode one, ClusterNode other)
     {
@@ -140,7 +165,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>From now on messages from one node to another get lost: requests that way, and answers to requests of the other.</summary>
+    /// <summary>
+    /// From now on messages from one node to another get lost: requests that way, and answers to requests of the other.
+    /// </summary>
     public Task CutOneWayAsync(ClusterNode from, ClusterNode to)
     {
         Require(from);
@@ -149,14 +176,21 @@ public sealed class GrainDbCluster : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Cuts all nodes of a region off from those of the other regions, and waits until both sides have noticed. All go on answering HTTP.</summary>
+    /// <summary>
+    /// Cuts all nodes of a region off from those of the other regions, and waits until both sides have noticed. All go
+    /// on answering HTTP.
+    /// </summary>
     /// <exception cref="ArgumentException">The cluster has no such region.</exception>
     public Task CutRegionAsync(string region)
     {
         if (!_silos.ContainsKey(region))
             throw new ArgumentException($"the cluster has no region '{region}'", nameof(region));
         foreach (var node in _nodes.Where(node => node.Region == region))
-            Network.Isolate(node.Name, _nodes.Where(other => other.Region != region).Select(other => other.Name), CutKind.BlackHole);
+            Network.Isolate(
+                node.Name,
+                _nodes.Where(other => other.Region != region).Select(other => other.Name),
+                CutKind.BlackHole
+            );
         return WaitForLinksAsync();
     }
 
@@ -168,12 +202,21 @@ public sealed class GrainDbCluster : IAsyncDisposable
         foreach (var node in _nodes)
         {
             foreach (var other in _nodes.Where(other => other != node))
-                await UntilAsync(async () => !node.IsRunning || !other.IsRunning || await ReachesAsync(node, other), $"{node} reaches {other}");
+                await UntilAsync(
+                    async () => !node.IsRunning || !other.IsRunning || await ReachesAsync(node, other),
+                    $"{node} reaches {other}"
+                );
         }
     }
 
-    /// <summary>Sets the wall clocks of all nodes, and waits until the database follows them. Keys whose time is over by then are gone.</summary>
-    /// <param name="ahead">How far they are ahead of the real time; negative when they are behind, and zero when they are right. When clocks are set back, timestamps go on all the same.</param>
+    /// <summary>
+    /// Sets the wall clocks of all nodes, and waits until the database follows them. Keys whose time is over by then
+    /// are gone.
+    /// </summary>
+    /// <param name="ahead">
+    /// How far they are ahead of the real time; negative when they are behind, and zero when they are right. When
+    /// clocks are set back, timestamps go on all the same.
+    /// </param>
     /// <exception cref="TimeoutException">The database did not follow in time.</exception>
     public Task ClockAsync(TimeSpan ahead)
     {
@@ -183,11 +226,14 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sets the wall clock of one node, and waits until the nodes have noticed. A node whose clock differs from those of most nodes by more than 250 ms does not serve
-    /// until it is right again. Where no majority has the same time, nobody can tell which clock is right, and all nodes serve.
+    /// Sets the wall clock of one node, and waits until the nodes have noticed. A node whose clock differs from those
+    /// of most nodes by more than 250 ms does not serve until it is right again. Where no majority has the same time,
+    /// nobody can tell which clock is right, and all nodes serve.
     /// </summary>
     /// <param name="node">The node.</param>
-    /// <param name="ahead">How far its clock is ahead of the real time; negative when it is behind, and zero when it is right.</param>
+    /// <param name="ahead">
+    /// How far its clock is ahead of the real time; negative when it is behind, and zero when it is right.
+    /// </param>
     /// <exception cref="TimeoutException">The nodes did not notice in time.</exception>
     public Task ClockAsync(ClusterNode node, TimeSpan ahead)
     {
@@ -226,7 +272,11 @@ public sealed class GrainDbCluster : IAsyncDisposable
         try
         {
             var (port, _) = _silos[node.Region].PortAllocator.AllocateConsecutivePortPairs(1);
-            node.Silo = await _silos[node.Region].CreateSiloAsync(new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = port }, limit.Token);
+            node.Silo = await _silos[node.Region]
+                .CreateSiloAsync(
+                    new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = port },
+                    limit.Token
+                );
             if (_plan.ServesHttp)
                 node.Server = await NodeHttp.StartAsync(node, limit.Token);
         }
@@ -241,11 +291,17 @@ public sealed class GrainDbCluster : IAsyncDisposable
         using var limit = new CancellationTokenSource(_plan.Patience);
         try
         {
-            await node.Silo.ServiceProvider.GetRequiredService<IClusterView>().WaitUntilReadyAsync(limit.Token).WaitAsync(limit.Token);
+            await node
+                .Silo.ServiceProvider.GetRequiredService<IClusterView>()
+                .WaitUntilReadyAsync(limit.Token)
+                .WaitAsync(limit.Token);
         }
         catch (OperationCanceledException exception) when (limit.IsCancellationRequested)
         {
-            throw new TimeoutException($"{node} is not ready after {_plan.Patience}: {await WhyNotReadyAsync(node)}{WhatNodesSaid()}", exception);
+            throw new TimeoutException(
+                $"{node} is not ready after {_plan.Patience}: {await WhyNotReadyAsync(node)}{WhatNodesSaid()}",
+                exception
+            );
         }
     }
 
@@ -267,10 +323,14 @@ public sealed class GrainDbCluster : IAsyncDisposable
         _killed.Enqueue((node.Region, node.Silo.SiloAddress, _silos[node.Region].KillSiloAsync(node.Silo)));
     }
 
-    internal static CrashableFileSystem FilesOf(ClusterNode node) => (CrashableFileSystem)node.Silo.ServiceProvider.GetRequiredService<IWalFileSystem>();
+    internal static CrashableFileSystem FilesOf(ClusterNode node) =>
+        (CrashableFileSystem)node.Silo.ServiceProvider.GetRequiredService<IWalFileSystem>();
 
     /// <summary>Asks again and again until something that the cluster does by itself has happened; bounded.</summary>
-    internal async Task UntilAsync(Func<Task<bool>> happened, [CallerArgumentExpression(nameof(happened))] string what = "")
+    internal async Task UntilAsync(
+        Func<Task<bool>> happened,
+        [CallerArgumentExpression(nameof(happened))] string what = ""
+    )
     {
         using var limit = new CancellationTokenSource(_plan.Patience);
         while (!await happened())
@@ -288,13 +348,17 @@ public sealed class GrainDbCluster : IAsyncDisposable
         node.Server = null;
     }
 
-    private static Task<string?> WhyNotReadyAsync(ClusterNode node) => node.Silo.ServiceProvider.GetRequiredService<IClusterView>().GetReadinessAsync(CancellationToken.None);
+    private static Task<string?> WhyNotReadyAsync(ClusterNode node) =>
+        node.Silo.ServiceProvider.GetRequiredService<IClusterView>().GetReadinessAsync(CancellationToken.None);
 
     private static async Task<bool> ReachesAsync(ClusterNode node, ClusterNode other)
     {
         try
         {
-            await node.Silo.ServiceProvider.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>(other.Name).GetMetaKnowledgeAsync();
+            await node
+                .Silo.ServiceProvider.GetRequiredService<IGrainFactory>()
+                .GetGrain<INodeGrain>(other.Name)
+                .GetMetaKnowledgeAsync();
             return true;
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
@@ -308,36 +372,66 @@ public sealed class GrainDbCluster : IAsyncDisposable
     {
         await WaitForLinksAsync();
         foreach (var node in _nodes.Where(_ => _regions is not null))
-            await UntilAsync(() => node.Services.GetRequiredService<MetaCache>().TryRefreshAsync(_plan.Patience, CancellationToken.None), $"{node} reads the catalog");
+            await UntilAsync(
+                () =>
+                    node
+                        .Services.GetRequiredService<MetaCache>()
+                        .TryRefreshAsync(_plan.Patience, CancellationToken.None),
+                $"{node} reads the catalog"
+            );
     }
 
     /// <summary>Waits until each node sees those nodes of other regions that run and are not cut off from it.</summary>
     private async Task WaitForLinksAsync()
     {
-        foreach (var (node, other) in _nodes.SelectMany(node => _nodes.Where(other => other.Region != node.Region), (node, other) => (node, other)))
-            await UntilAsync(() => Task.FromResult(!node.IsRunning || Sees(node, other) == (other.IsRunning && !Network.IsCut(node.Name, other.Name))), $"{node} knows whether {other} answers");
+        foreach (
+            var (node, other) in _nodes.SelectMany(
+                node => _nodes.Where(other => other.Region != node.Region),
+                (node, other) => (node, other)
+            )
+        )
+            await UntilAsync(
+                () =>
+                    Task.FromResult(
+                        !node.IsRunning
+                            || Sees(node, other) == (other.IsRunning && !Network.IsCut(node.Name, other.Name))
+                    ),
+                $"{node} knows whether {other} answers"
+            );
 
-        static bool Sees(ClusterNode node, ClusterNode other) => node.Silo.ServiceProvider.GetRequiredService<LiveNodes>().Find(other.Name) is not null;
+        static bool Sees(ClusterNode node, ClusterNode other) =>
+            node.Silo.ServiceProvider.GetRequiredService<LiveNodes>().Find(other.Name) is not null;
     }
 
     private async Task WaitForClocksAsync()
     {
         var running = _nodes.Where(node => node.IsRunning).ToList();
-        var right = running.Where(node => running.Count(other => IsNear(other.Clock.Ahead - node.Clock.Ahead)) * 2 > running.Count).ToList();
+        var right = running
+            .Where(node => running.Count(other => IsNear(other.Clock.Ahead - node.Clock.Ahead)) * 2 > running.Count)
+            .ToList();
         if (right.Count == 0)
             return;
         foreach (var node in right)
-            await UntilAsync(async () => FollowsItsClock(node) && await WhyNotReadyAsync(node) is null, $"{node} follows its clock");
+            await UntilAsync(
+                async () => FollowsItsClock(node) && await WhyNotReadyAsync(node) is null,
+                $"{node} follows its clock"
+            );
         foreach (var node in running.Except(right))
-            await UntilAsync(async () => await WhyNotReadyAsync(node) is { } why && why.Contains("clock", StringComparison.Ordinal), $"{node} finds its clock wrong");
+            await UntilAsync(
+                async () => await WhyNotReadyAsync(node) is { } why && why.Contains("clock", StringComparison.Ordinal),
+                $"{node} finds its clock wrong"
+            );
     }
 
-    private static bool FollowsItsClock(ClusterNode node) => IsNear(node.Clock.GetUtcNow() - node.Silo.ServiceProvider.GetRequiredService<DatabaseTime>().Agreed);
+    private static bool FollowsItsClock(ClusterNode node) =>
+        IsNear(node.Clock.GetUtcNow() - node.Silo.ServiceProvider.GetRequiredService<DatabaseTime>().Agreed);
 
     /// <summary>Whether the clocks of two nodes may differ by this much.</summary>
     private static bool IsNear(TimeSpan difference) => difference.Duration() <= HybridLogicalClock.DefaultMaxOffset;
 
-    /// <summary>Declares dead whom we killed. Where nodes share a host, the operating system tells who is dead. Here this does.</summary>
+    /// <summary>
+    /// Declares dead whom we killed. Where nodes share a host, the operating system tells who is dead. Here this does.
+    /// </summary>
     private async Task BuryAsync()
     {
         foreach (var (region, silo, _) in _killed)
@@ -349,12 +443,15 @@ public sealed class GrainDbCluster : IAsyncDisposable
                 if (known.TryGet(silo) is not var (row, version) || row.Status == SiloStatus.Dead)
                     break;
                 row.Status = SiloStatus.Dead;
-                isBuried = await _tables[region].UpdateRowAsync(row, version, known.Version.Next(), CancellationToken.None);
+                isBuried = await _tables[region]
+                    .UpdateRowAsync(row, version, known.Version.Next(), CancellationToken.None);
             }
         }
 
         foreach (var node in _nodes.Where(node => node.IsRunning))
-            await node.Silo.ServiceProvider.GetRequiredService<IClusterMembershipService>().Refresh(default, CancellationToken.None);
+            await node
+                .Silo.ServiceProvider.GetRequiredService<IClusterMembershipService>()
+                .Refresh(default, CancellationToken.None);
     }
 
     private void Require(ClusterNode node)
@@ -364,8 +461,12 @@ public sealed class GrainDbCluster : IAsyncDisposable
             throw new ArgumentException($"{node} belongs to another cluster", nameof(node));
     }
 
-    private string WhatNodesSaid() => string.Concat(_nodes.Where(node => !node.IsKilled)
-        .Select(node => $"{Environment.NewLine}---- {node}{Environment.NewLine}{node.Events.Last(LinesOfEach)}"));
+    private string WhatNodesSaid() =>
+        string.Concat(
+            _nodes
+                .Where(node => !node.IsKilled)
+                .Select(node => $"{Environment.NewLine}---- {node}{Environment.NewLine}{node.Events.Last(LinesOfEach)}")
+        );
 
     private void Configure(ISiloBuilder silo, int index)
     {
@@ -377,7 +478,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new MembershipTurn(_membershipTurn));
         silo.Services.AddSingleton<ILoggerProvider>(node.Events);
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
-        silo.Services.AddSingleton<IWalFileSystem>(new CrashableFileSystem(new NativeFileSystem(), syncs: !_plan.IsTemporary));
+        silo.Services.AddSingleton<IWalFileSystem>(
+            new CrashableFileSystem(new NativeFileSystem(), syncs: !_plan.IsTemporary)
+        );
         silo.AddGrainDbNode(
             new NodeOptions
             {
@@ -385,18 +488,29 @@ public sealed class GrainDbCluster : IAsyncDisposable
                 Region = node.Region,
                 Weight = weight,
                 DataDirectory = Path.Combine(_plan.DataDirectory, name),
-                BootstrapNodes = [.. _plan.Nodes.Take(Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes)).Select(other => other.Name)],
+                BootstrapNodes =
+                [
+                    .. _plan
+                        .Nodes.Take(Math.Min(first - 1 + (first % 2), NodeOptions.MaxBootstrapNodes))
+                        .Select(other => other.Name),
+                ],
                 HttpEndpoint = _plan.ServesHttp ? node.Address.GetLeftPart(UriPartial.Authority) : null,
             },
-            _plan.Storage);
+            _plan.Storage
+        );
         _plan.ConfigureNode(name, silo);
     }
 
     /// <summary>Puts a switch before the table that the silos share.</summary>
     private void ShareMembership(IServiceCollection services, string region)
     {
-        var shared = (IMembershipTable)services.Last(service => service.ServiceType == typeof(IMembershipTable)).ImplementationInstance!;
+        var shared = (IMembershipTable)
+            services.Last(service => service.ServiceType == typeof(IMembershipTable)).ImplementationInstance!;
         _tables[region] = shared;
-        services.AddSingleton<IMembershipTable>(provider => new SharedMembershipTable(shared, Network, provider.GetRequiredService<NetworkMember>()));
+        services.AddSingleton<IMembershipTable>(provider => new SharedMembershipTable(
+            shared,
+            Network,
+            provider.GetRequiredService<NetworkMember>()
+        ));
     }
 }

@@ -3,24 +3,32 @@ namespace GrainDb.Testing;
 /// <summary>What a <see cref="GrainDbCluster"/> consists of.</summary>
 public sealed class GrainDbClusterOptions
 {
-    /// <summary>Number of nodes, from 1 to 9. Keys have three replicas, or one on each node where there are fewer.</summary>
+    /// <summary>
+    /// Number of nodes, from 1 to 9. Keys have three replicas, or one on each node where there are fewer.
+    /// </summary>
     public int Nodes { get; init; } = 3;
 
     /// <summary>
-    /// The names of regions, of lower-case letters. Each is an Orleans cluster of its own, with <see cref="Nodes"/> nodes; together they have at most 9. The
-    /// keyspace <c>default</c> is at home in the first. None by default.
+    /// The names of regions, of lower-case letters. Each is an Orleans cluster of its own, with <see cref="Nodes"/>
+    /// nodes; together they have at most 9. The keyspace <c>default</c> is at home in the first. None by default.
     /// </summary>
     public IReadOnlyList<string> Regions { get; init; } = [];
 
     /// <summary>
-    /// Where the nodes keep their data, each in a directory of its name. The data stays, and a later cluster with as many nodes continues with it. Null, the
-    /// default, means a temporary directory, which is deleted with the cluster.
+    /// Where the nodes keep their data, each in a directory of its name. The data stays, and a later cluster with as
+    /// many nodes continues with it. Null, the default, means a temporary directory, which is deleted with the cluster.
     /// </summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Adds to each node what your test needs there: your grains' services, or logging. It is called at every start of a node.</summary>
+    /// <summary>
+    /// Adds to each node what your test needs there: your grains' services, or logging. It is called at every start of
+    /// a node.
+    /// </summary>
     public Action<ISiloBuilder>? ConfigureNode { get; init; }
 
-    /// <summary>How long a call waits for the nodes before it fails with a <see cref="TimeoutException"/>. A minute by default: a busy machine takes its time.</summary>
+    /// <summary>
+    /// How long a call waits for the nodes before it fails with a <see cref="TimeoutException"/>. A minute by default:
+    /// a busy machine takes its time.
+    /// </summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(1);
 }

@@ -1,8 +1,9 @@
 namespace GrainDb.Testing;
 
 /// <summary>
-/// Silos that start or stop together write their status into the membership table one after the other. Of two writes on one version one fails, and Orleans repeats it
-/// only after 2 to 4 seconds. A turn is a courtesy: a silo that does not get it within <see cref="Patience"/> goes on without.
+/// Silos that start or stop together write their status into the membership table one after the other. Of two writes on
+/// one version one fails, and Orleans repeats it only after 2 to 4 seconds. A turn is a courtesy: a silo that does not
+/// get it within <see cref="Patience"/> goes on without.
 /// </summary>
 /// <param name="turn">Free when it can be entered. All silos of the cluster share it.</param>
 internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant<ISiloLifecycle>
@@ -14,7 +15,12 @@ internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant
     public void Participate(ISiloLifecycle lifecycle)
     {
         // Joining is written at AfterRuntimeGrainServices, Active at BecomeActive.
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.AfterRuntimeGrainServices - 1, TakeAsync, Nothing);
+        lifecycle.Subscribe(
+            nameof(MembershipTurn),
+            ServiceLifecycleStage.AfterRuntimeGrainServices - 1,
+            TakeAsync,
+            Nothing
+        );
         lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.Active, Release, TakeAsync);
 
         // Stages stop in the opposite order: ShuttingDown at BecomeActive, Dead right above RuntimeInitialize.
@@ -25,7 +31,9 @@ internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant
 
     private static Task Nothing(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <param name="cancellationToken">Cancelled when the silo was killed: what it writes has no effect, so it needs no turn.</param>
+    /// <param name="cancellationToken">
+    /// Cancelled when the silo was killed: what it writes has no effect, so it needs no turn.
+    /// </param>
     private async Task TakeAsync(CancellationToken cancellationToken)
     {
         if (!_isHeld && !cancellationToken.IsCancellationRequested)

@@ -17,7 +17,10 @@ internal enum CutKind
     Reset,
 }
 
-/// <summary>Where one silo is on the network, from its start to its death. A silo that starts later under the same name has another one.</summary>
+/// <summary>
+/// Where one silo is on the network, from its start to its death. A silo that starts later under the same name has
+/// another one.
+/// </summary>
 internal sealed class NetworkMember(string name)
 {
     public string Name => name;
@@ -29,12 +32,13 @@ internal sealed class NetworkMember(string name)
 }
 
 /// <summary>
-/// The network between the silos of an in-process cluster, and the way of each silo to the membership table, which can be cut and healed.
+/// The network between the silos of an in-process cluster, and the way of each silo to the membership table, which can
+/// be cut and healed.
 /// <para>
 /// Silos talk over connections that either side opened, in both directions. Each silo's outgoing connections go through
-/// <see cref="Wrap"/>; there what it writes obeys the cut to the other silo, and what it reads the cut from it.
-/// A connection that lost bytes cannot go on, since its framing is gone: it stays mute until <see cref="Heal"/> breaks it,
-/// and silos open new ones.
+/// <see cref="Wrap"/>; there what it writes obeys the cut to the other silo, and what it reads the cut from it. A
+/// connection that lost bytes cannot go on, since its framing is gone: it stays mute until <see cref="Heal"/> breaks
+/// it, and silos open new ones.
 /// </para>
 /// </summary>
 internal sealed class Network
@@ -47,7 +51,10 @@ internal sealed class Network
     private readonly ConcurrentDictionary<string, NetworkMember> _newest = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Stream, (NetworkMember From, NetworkMember To)> _links = new();
 
-    /// <summary>Puts a silo's outgoing connections on this network. The silo's <see cref="NetworkMember"/> is among its services.</summary>
+    /// <summary>
+    /// Puts a silo's outgoing connections on this network. The silo's <see cref="NetworkMember"/> is among its
+    /// services.
+    /// </summary>
     /// <param name="silo">The silo.</param>
     /// <param name="name">Its node.</param>
     /// <param name="region">The Orleans cluster that it belongs to.</param>
@@ -58,9 +65,16 @@ internal sealed class Network
         if (regions is not null)
             silo.Services.AddRegionLinks(new CuttableRegions(regions, this, member));
         silo.Configure<SiloConnectionOptions>(options =>
-            options.ConfigureSiloOutboundConnection(connection => connection.Use(next => context => Wrap(member, context, next))));
+            options.ConfigureSiloOutboundConnection(connection =>
+                connection.Use(next => context => Wrap(member, context, next))
+            )
+        );
         silo.Services.AddSingleton(member);
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => new Registration(this, member, services.GetRequiredService<ILocalSiloDetails>()));
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => new Registration(
+            this,
+            member,
+            services.GetRequiredService<ILocalSiloDetails>()
+        ));
     }
 
     /// <summary>From now on nothing of a silo reaches anybody. Those that are connected to it notice.</summary>
@@ -103,12 +117,18 @@ internal sealed class Network
     /// <summary>Whether the membership table answers this silo. A dead one may read it.</summary>
     public bool ReachesTable(NetworkMember member) => member.IsDead || !_cutFromTable.ContainsKey(member.Name);
 
-    /// <summary>Whether a vote for the death of a silo can only come from a busy machine: the silo lives, and at least half of the others reach it.</summary>
+    /// <summary>
+    /// Whether a vote for the death of a silo can only come from a busy machine: the silo lives, and at least half of
+    /// the others reach it.
+    /// </summary>
     public bool IsFalseSuspicion(NetworkMember voter, SiloAddress silo)
     {
         if (!_members.TryGetValue(silo.Endpoint, out var suspect) || suspect == voter || suspect.IsDead)
             return false;
-        var others = _members.Values.Where(other => !other.IsDead && other.Name != suspect.Name && other.Region == suspect.Region).DistinctBy(other => other.Name).ToList();
+        var others = _members
+            .Values.Where(other => !other.IsDead && other.Name != suspect.Name && other.Region == suspect.Region)
+            .DistinctBy(other => other.Name)
+            .ToList();
         return others.Count(other => IsCut(suspect, other) || IsCut(other, suspect)) * 2 <= others.Count;
     }
 
@@ -123,7 +143,8 @@ internal sealed class Network
         Break(connection => connection.HasLost);
     }
 
-    internal bool IsCut(NetworkMember from, NetworkMember to) => from.IsDead || to.IsDead || _cuts.ContainsKey((from.Name, to.Name));
+    internal bool IsCut(NetworkMember from, NetworkMember to) =>
+        from.IsDead || to.IsDead || _cuts.ContainsKey((from.Name, to.Name));
 
     /// <summary>Whether either way between two nodes is cut.</summary>
     internal bool IsCut(string one, string other) => _cuts.ContainsKey((one, other)) || _cuts.ContainsKey((other, one));
@@ -131,7 +152,9 @@ internal sealed class Network
     /// <summary>Returns the silo of a node in another region.</summary>
     /// <exception cref="IOException">It cannot be reached.</exception>
     internal NetworkMember RequireOpen(NetworkMember from, string node) =>
-        _newest.TryGetValue(node, out var to) && !IsCut(from, to) && !IsCut(to, from) ? to : throw new IOException($"{from.Name} does not reach {node}");
+        _newest.TryGetValue(node, out var to) && !IsCut(from, to) && !IsCut(to, from)
+            ? to
+            : throw new IOException($"{from.Name} does not reach {node}");
 
     internal void AddLink(NetworkMember from, NetworkMember to, Stream link)
     {
@@ -148,13 +171,20 @@ internal sealed class Network
     private async Task Wrap(NetworkMember opener, ConnectionContext context, ConnectionDelegate next)
     {
         // A silo that is not registered yet is only starting, and nobody cuts it off by name.
-        var target = context.RemoteEndPoint is { } endpoint && _members.TryGetValue(endpoint, out var member) ? member : new NetworkMember("");
+        var target =
+            context.RemoteEndPoint is { } endpoint && _members.TryGetValue(endpoint, out var member)
+                ? member
+                : new NetworkMember("");
         var transport = context.Transport;
         var connection = new GatedConnection(this, opener, target, context);
         _connections[connection] = true;
         try
         {
-            if (opener.IsDead || target.IsDead || (_cuts.TryGetValue((opener.Name, target.Name), out var kind) && kind == CutKind.Reset))
+            if (
+                opener.IsDead
+                || target.IsDead
+                || (_cuts.TryGetValue((opener.Name, target.Name), out var kind) && kind == CutKind.Reset)
+            )
                 throw new ConnectionAbortedException($"{opener.Name} and {target.Name} are cut apart");
             context.Transport = connection;
             await next(context);
@@ -182,12 +212,11 @@ internal sealed class Network
     }
 
     /// <summary>Tells the network where a silo listens, before anybody connects to it.</summary>
-    private sealed class Registration(Network network, NetworkMember member, ILocalSiloDetails silo) : ILifecycleParticipant<ISiloLifecycle>
+    private sealed class Registration(Network network, NetworkMember member, ILocalSiloDetails silo)
+        : ILifecycleParticipant<ISiloLifecycle>
     {
-        public void Participate(ISiloLifecycle observer) => observer.Subscribe(
-            nameof(Network),
-            ServiceLifecycleStage.First,
-            _ =>
+        public void Participate(ISiloLifecycle observer) =>
+            observer.Subscribe(nameof(Network), ServiceLifecycleStage.First, _ =>
             {
                 network._members[silo.SiloAddress.Endpoint] = member;
                 return Task.CompletedTask;

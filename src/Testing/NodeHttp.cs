@@ -7,7 +7,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Testing;
 
-/// <summary>Serves the HTTP API of one node. It can end in the middle of an answer, as with a process that is killed.</summary>
+/// <summary>
+/// Serves the HTTP API of one node. It can end in the middle of an answer, as with a process that is killed.
+/// </summary>
 internal sealed class NodeHttp : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();
@@ -17,7 +19,11 @@ internal sealed class NodeHttp : IAsyncDisposable
     private NodeHttp(ClusterNode node)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(node.EndPoint, listen => listen.Use(next => connection => ServeAsync(next, connection))));
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
+                kestrel.Listen(node.EndPoint, listen => listen.Use(next => connection => ServeAsync(next, connection)))
+            );
         builder.Services.AddRouting();
         builder.Services.AddGrainDbApi(new ApiOptions());
         builder.Services.AddServicesOfNode(node.Silo.ServiceProvider);

@@ -1,6 +1,9 @@
 namespace GrainDb.Testing;
 
-/// <summary>The clocks of a machine whose wall clock is wrong by as much as a test says. Timers and the monotonic clock are right.</summary>
+/// <summary>
+/// The clocks of a machine whose wall clock is wrong by as much as a test says. Timers and the monotonic clock are
+/// right.
+/// </summary>
 internal sealed class WallClock : TimeProvider
 {
     private long _aheadTicks;

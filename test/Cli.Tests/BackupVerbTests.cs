@@ -17,7 +17,10 @@ public sealed class BackupVerbTests : IDisposable
         var user = new User(cluster.Nodes[0].Address.ToString());
         var offline = new User("no address");
         await user.FailsAsync(3, "--backups DIR", "backup");
-        var directory = cluster.Nodes[0].Services.GetRequiredService<NodeOptions>().BackupDirectory = Path.Combine(_root, "backups");
+        var directory = cluster.Nodes[0].Services.GetRequiredService<NodeOptions>().BackupDirectory = Path.Combine(
+            _root,
+            "backups"
+        );
         var (first, second) = (Path.Combine(directory, "first.backup"), Path.Combine(directory, "second.backup"));
 
         await user.SucceedsAsync("put", "color", "red");
@@ -25,10 +28,21 @@ public sealed class BackupVerbTests : IDisposable
         await user.SucceedsAsync("backup", "--to", "first", "--no-history");
         await user.SucceedsAsync("put", "color", "blue");
         await user.SucceedsAsync("backup", "--to", "second", "--since", "first");
-        Assert.DoesNotContain("green", await File.ReadAllTextAsync(second, TestContext.Current.CancellationToken), StringComparison.Ordinal);
-        Assert.Contains("in 2 files", (await offline.SucceedsAsync("backup", "verify", second)).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "green",
+            await File.ReadAllTextAsync(second, TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "in 2 files",
+            (await offline.SucceedsAsync("backup", "verify", second)).Text,
+            StringComparison.Ordinal
+        );
         await user.SucceedsAsync("restore", "second", "-k", "default", "--as", "copy");
-        Assert.Equal((await user.SucceedsAsync("history", "color", "--limit", "2")).Text, (await user.SucceedsAsync("history", "color", "-k", "copy")).Text);
+        Assert.Equal(
+            (await user.SucceedsAsync("history", "color", "--limit", "2")).Text,
+            (await user.SucceedsAsync("history", "color", "-k", "copy")).Text
+        );
 
         await user.FailsAsync(3, "'default' has keys", "restore", "second");
         await user.FailsAsync(3, "never overwritten", "backup", "--to", "first");
@@ -39,13 +53,20 @@ public sealed class BackupVerbTests : IDisposable
 
         var bytes = await File.ReadAllBytesAsync(first, TestContext.Current.CancellationToken);
         bytes[20] ^= 1;
-        foreach (var (content, words) in ((byte[], string)[])[(bytes, "first.backup is damaged"), (bytes[..^100], "first.backup is cut short")])
+        foreach (
+            var (content, words) in ((byte[], string)[])
+                [(bytes, "first.backup is damaged"), (bytes[..^100], "first.backup is cut short")]
+        )
         {
             await File.WriteAllBytesAsync(first, content, TestContext.Current.CancellationToken);
             await offline.FailsAsync(1, words, "backup", "verify", second);
             await user.FailsAsync(3, words, "restore", "second", "-k", "default", "--as", "broken");
         }
 
-        Assert.Contains("has no backups", (await user.SucceedsAsync("backup", "list")).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "has no backups",
+            (await user.SucceedsAsync("backup", "list")).Errors,
+            StringComparison.Ordinal
+        );
     }
 }

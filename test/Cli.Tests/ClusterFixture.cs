@@ -20,9 +20,17 @@ public sealed class ClusterFixture : IAsyncLifetime
         Cluster = await GrainDbCluster.StartAsync(new() { Patience = Hanging.Limit });
         Cluster.Nodes[0].Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         User = new User(Cluster.Nodes[0].Address.ToString());
-        Client = new GrainDbClient(new GrainDbClientOptions { Endpoints = [User.Endpoint], Timeout = TimeSpan.FromSeconds(60) });
-        using var body = new StringContent("""{"family":"eventual","conflict":"siblings","partitions":1}""", Encoding.UTF8, "application/json");
-        using var response = await Cluster.Nodes[0].Http.PutAsync(new Uri("/v1/keyspaces/carts", UriKind.Relative), body);
+        Client = new GrainDbClient(
+            new GrainDbClientOptions { Endpoints = [User.Endpoint], Timeout = TimeSpan.FromSeconds(60) }
+        );
+        using var body = new StringContent(
+            """{"family":"eventual","conflict":"siblings","partitions":1}""",
+            Encoding.UTF8,
+            "application/json"
+        );
+        using var response = await Cluster
+            .Nodes[0]
+            .Http.PutAsync(new Uri("/v1/keyspaces/carts", UriKind.Relative), body);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
 

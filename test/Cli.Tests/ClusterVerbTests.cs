@@ -1,6 +1,8 @@
 namespace GrainDb.Cli.Tests;
 
-/// <summary>What changes no node, on a real cluster. <see cref="ScriptedServerTests"/> has failures and waiting.</summary>
+/// <summary>
+/// What changes no node, on a real cluster. <see cref="ScriptedServerTests"/> has failures and waiting.
+/// </summary>
 public sealed class ClusterVerbTests(ClusterFixture fixture)
 {
     private readonly User _user = fixture.User;
@@ -28,26 +30,48 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
     {
         var region = fixture.Cluster.Nodes[0].Region;
 
-        var created = await _user.SucceedsAsync("keyspace", "create", "homed", "--home", region, "--rule", $"a=/={region}", "--json");
+        var created = await _user.SucceedsAsync(
+            "keyspace",
+            "create",
+            "homed",
+            "--home",
+            region,
+            "--rule",
+            $"a=/={region}",
+            "--json"
+        );
 
-        Assert.Contains($$""" "rules":[{"prefix":"a=/","home":"{{region}}","survive":"node","readers":[]}] """.Trim(), created.Text, StringComparison.Ordinal);
-        Assert.Contains("0 splits and change 0 ranges", (await _user.SucceedsAsync("keyspace", "move", "homed", "--home", region)).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            $$""" "rules":[{"prefix":"a=/","home":"{{region}}","survive":"node","readers":[]}] """.Trim(),
+            created.Text,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "0 splits and change 0 ranges",
+            (await _user.SucceedsAsync("keyspace", "move", "homed", "--home", region)).Text,
+            StringComparison.Ordinal
+        );
         await _user.FailsAsync(3, "no region 'moon'", "keyspace", "create", "far", "--eventual", "lww", "--in", "moon");
     }
 
     [Fact]
     public async Task A_plan_shows_what_a_new_node_would_get() =>
-        Assert.Matches(@"\nextra +- +[45]\d\.\d% +\d+ replicas, .* nothing\n", (await _user.SucceedsAsync("plan", "--add", "extra=3")).Text);
+        Assert.Matches(
+            @"\nextra +- +[45]\d\.\d% +\d+ replicas, .* nothing\n",
+            (await _user.SucceedsAsync("plan", "--add", "extra=3")).Text
+        );
 
     [Fact]
-    public Task A_drain_that_would_lose_replicas_is_refused() => _user.FailsAsync(3, "would_lose_replicas", "drain", _node);
+    public Task A_drain_that_would_lose_replicas_is_refused() =>
+        _user.FailsAsync(3, "would_lose_replicas", "drain", _node);
 
     [Theory]
     [InlineData(2, "--to", "failover eu")]
     [InlineData(2, "needs --force", "failover eu --to us --accept-loss-after 0000000003e80001")]
     [InlineData(3, "region_not_found", "failover eu --to us")]
     [InlineData(3, "region_not_found", "failover eu --to us --force")]
-    public Task A_failover_without_its_regions_is_refused(int exitCode, string message, string line) => _user.FailsAsync(exitCode, message, line.Split(' '));
+    public Task A_failover_without_its_regions_is_refused(int exitCode, string message, string line) =>
+        _user.FailsAsync(exitCode, message, line.Split(' '));
 
     [Theory]
     [InlineData("plan", "Give changes")]

@@ -65,10 +65,21 @@ public sealed class DataVerbTests(ClusterFixture fixture)
         await PutAsync("scan/c", "3");
 
         Assert.Equal(
-            [$"KEY      {"VERSION".PadRight(first.Length)}  EXPIRES  VALUE", $"scan/a   {first}  -        1", $$"""scan/bb  {{second}}  -        {"n":2}"""],
-            (await _user.SucceedsAsync("scan", "scan/", "--as-of", second)).Lines);
-        Assert.Equal(["scan/c", "scan/bb"], (await _user.SucceedsAsync("scan", "scan/", "--reverse", "--limit", "2", "--keys-only")).Lines);
-        Assert.Equal(["""{"n":2}"""], (await _user.SucceedsAsync("scan", "--start", "scan/b", "--end", "scan/c", "--json")).Members("json"));
+            [
+                $"KEY      {"VERSION".PadRight(first.Length)}  EXPIRES  VALUE",
+                $"scan/a   {first}  -        1",
+                $$"""scan/bb  {{second}}  -        {"n":2}""",
+            ],
+            (await _user.SucceedsAsync("scan", "scan/", "--as-of", second)).Lines
+        );
+        Assert.Equal(
+            ["scan/c", "scan/bb"],
+            (await _user.SucceedsAsync("scan", "scan/", "--reverse", "--limit", "2", "--keys-only")).Lines
+        );
+        Assert.Equal(
+            ["""{"n":2}"""],
+            (await _user.SucceedsAsync("scan", "--start", "scan/b", "--end", "scan/c", "--json")).Members("json")
+        );
     }
 
     [Theory]
@@ -94,7 +105,14 @@ public sealed class DataVerbTests(ClusterFixture fixture)
         await _user.SucceedsAsync("delete", "watch/a");
 
         Assert.Equal(["1"], (await watch).Members("value"));
-        var rest = await _user.SucceedsAsync("watch", "watch/", "--from", (await watch).Members("cursor")[0], "--limit", "1");
+        var rest = await _user.SucceedsAsync(
+            "watch",
+            "watch/",
+            "--from",
+            (await watch).Members("cursor")[0],
+            "--limit",
+            "1"
+        );
         Assert.EndsWith("watch/a  (deleted)", rest.Lines[1], StringComparison.Ordinal);
     }
 
@@ -102,13 +120,18 @@ public sealed class DataVerbTests(ClusterFixture fixture)
     public async Task A_put_replaces_concurrent_values()
     {
         foreach (var value in new[] { "milk", "eggs" })
-            await fixture.Client.EventualKeyspace("carts").PutAsync("ada", value, context: null, cancellationToken: TestContext.Current.CancellationToken);
+            await fixture
+                .Client.EventualKeyspace("carts")
+                .PutAsync("ada", value, context: null, cancellationToken: TestContext.Current.CancellationToken);
         var both = await _user.FailsAsync(1, "concurrent values", "get", "-k", "carts", "ada", "--json");
         Assert.Equal(["eggs", "milk"], both.Members("value").Distinct().Order());
 
         await PutAsync("-k", "carts", "ada", "both");
 
-        Assert.Equal(["both"], (await _user.RunAsync("get", "-k", "carts", "ada", "--json")).Members("value").Distinct());
+        Assert.Equal(
+            ["both"],
+            (await _user.RunAsync("get", "-k", "carts", "ada", "--json")).Members("value").Distinct()
+        );
         await _user.SucceedsAsync("delete", "-k", "carts", "ada");
         await _user.FailsAsync(1, "does not exist", "get", "-k", "carts", "ada");
     }
@@ -117,14 +140,19 @@ public sealed class DataVerbTests(ClusterFixture fixture)
     public async Task A_transaction_counts_once_and_names_its_failed_check()
     {
         await PutAsync("stock", "5");
-        var seller = _user.Piping("\uFEFF" + """
-            {"checks": [{"keyspace":"default","key":"stock","atLeast":3}], "writes": [{"increment":{"keyspace":"default","key":"stock","by":-3}}]}
-            """);
+        var seller = _user.Piping(
+            "\uFEFF"
+                + """
+                {"checks": [{"keyspace":"default","key":"stock","atLeast":3}], "writes": [{"increment":{"keyspace":"default","key":"stock","by":-3}}]}
+                """
+        );
 
         var sale = await seller.SucceedsAsync("transact", "--idempotency-key", "sale-1");
         var again = await seller.SucceedsAsync("transact", "--idempotency-key", "sale-1");
         var another = await seller.FailsAsync(1, "", "transact");
-        var read = await _user.Piping("""{"reads":[{"keyspace":"default","prefix":"stock"},{"keyspace":"default","key":"none"}]}""").SucceedsAsync("transact");
+        var read = await _user
+            .Piping("""{"reads":[{"keyspace":"default","prefix":"stock"},{"keyspace":"default","key":"none"}]}""")
+            .SucceedsAsync("transact");
 
         Assert.Equal("increment  default   stock  2", sale.Lines[2]);
         Assert.Equal(sale.Text, again.Text);

@@ -19,12 +19,29 @@ public sealed class SavedFileTests
     [InlineData("key|value|expiresAt\nä|1,5|\nb|007\n")]
     [InlineData("key|value|expiresAt\nä|1,5\nb|007")]
     [InlineData("key|value|Content-Type|expires_at\nä|1,5\nb|007||\n")]
-    [InlineData("\r\n{\"key\":\"\\u00e4\",\"value\":\"1,5\",\"expiresAt\":null}\r\n\r\n\uFEFF{\"Key\":\"b\",\"value64\":\"MDA3\",\"version\":\"1\"}")]
+    [InlineData(
+        "\r\n{\"key\":\"\\u00e4\",\"value\":\"1,5\",\"expiresAt\":null}\r\n\r\n"
+            + "\uFEFF{\"Key\":\"b\",\"value64\":\"MDA3\",\"version\":\"1\"}"
+    )]
     public async Task Every_spelling_in_every_encoding_gives_the_same_rows(string file)
     {
-        foreach (var encoding in new[] { new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false), Encoding.UTF32 })
+        foreach (
+            var encoding in new[]
+            {
+                new UTF8Encoding(false),
+                Encoding.UTF8,
+                Encoding.Unicode,
+                Encoding.BigEndianUnicode,
+                new UnicodeEncoding(false, false),
+                Encoding.UTF32,
+            }
+        )
         {
-            var run = await (Offline with { Input = [.. encoding.Preamble, .. encoding.GetBytes(file)] }).SucceedsAsync("import", "--dry-run", "--json");
+            var run = await (Offline with { Input = [.. encoding.Preamble, .. encoding.GetBytes(file)] }).SucceedsAsync(
+                "import",
+                "--dry-run",
+                "--json"
+            );
 
             Assert.Equal(["ä", "b"], run.Members("key"));
             Assert.Equal(["1,5", "007"], run.Members("value"));
@@ -56,7 +73,8 @@ public sealed class SavedFileTests
     [InlineData("{\"key\":\"a\"}", "exactly one of")]
     [InlineData("{\"key\":\"\\ud800\",\"value\":1}", "surrogate")]
     [InlineData("PK\u0003\u0004", "Save the sheet as CSV")]
-    public Task A_file_that_is_not_clear_is_refused_with_its_cause(string file, string cause) => Offline.Piping(file).FailsAsync(2, cause, "import", "--dry-run");
+    public Task A_file_that_is_not_clear_is_refused_with_its_cause(string file, string cause) =>
+        Offline.Piping(file).FailsAsync(2, cause, "import", "--dry-run");
 
     [Theory]
     [InlineData("Prices\n\nkey,value\na,1", "Skipped 2 lines")]
@@ -64,7 +82,11 @@ public sealed class SavedFileTests
     [InlineData("key,value\na,1\nTotal,1", "line of sums")]
     [InlineData("", "no rows")]
     public async Task What_may_be_a_surprise_is_said(string file, string remark) =>
-        Assert.Contains(remark, (await Offline.Piping(file).SucceedsAsync("import", "--dry-run")).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            remark,
+            (await Offline.Piping(file).SucceedsAsync("import", "--dry-run")).Errors,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task A_code_page_is_not_guessed()
@@ -72,7 +94,10 @@ public sealed class SavedFileTests
         var user = Offline with { Input = [.. "key,value\na,5\" disk\nb,"u8, 0x80] };
 
         await user.FailsAsync(2, "Line 3: The text is not utf-8", "import", "--dry-run");
-        Assert.Equal(["5\" disk", "€"], (await user.SucceedsAsync("import", "--dry-run", "--json", "--encoding", "windows-1252")).Members("value"));
+        Assert.Equal(
+            ["5\" disk", "€"],
+            (await user.SucceedsAsync("import", "--dry-run", "--json", "--encoding", "windows-1252")).Members("value")
+        );
     }
 
     [Theory]
@@ -85,7 +110,9 @@ public sealed class SavedFileTests
     [InlineData("01/02/2030 13:00", "--time-zone", "UTC", "--date-format", "d/M/yyyy")]
     public async Task Spellings_of_one_time(string time, params string[] options)
     {
-        var run = await Offline.Piping($"key;value;expiresAt\na;1;{time}").SucceedsAsync(["import", "--dry-run", "--json", .. options]);
+        var run = await Offline
+            .Piping($"key;value;expiresAt\na;1;{time}")
+            .SucceedsAsync(["import", "--dry-run", "--json", .. options]);
 
         Assert.Equal(["2030-02-01T13:00:00.000Z"], run.Members("expiresAt"));
     }
@@ -101,7 +128,10 @@ public sealed class SavedFileTests
 
         Assert.Equal(["people/7"], whole.Members("key"));
         Assert.Equal([document], whole.Members("json"));
-        Assert.Equal(["Zoë"], (await Offline.Piping(file).SucceedsAsync([.. import, "--value-from", "name"])).Members("value"));
+        Assert.Equal(
+            ["Zoë"],
+            (await Offline.Piping(file).SucceedsAsync([.. import, "--value-from", "name"])).Members("value")
+        );
     }
 
     [Theory]
@@ -117,6 +147,11 @@ public sealed class SavedFileTests
         using (var csv = new CsvExport(file, delimiter))
             rows.ForEach(csv.Write);
 
-        Assert.Equal(rows, new ImportFile(file, new RowLayout(default, null, null, new ExpiryParser(null, null))).Read().Select(found => found.Row));
+        Assert.Equal(
+            rows,
+            new ImportFile(file, new RowLayout(default, null, null, new ExpiryParser(null, null)))
+                .Read()
+                .Select(found => found.Row)
+        );
     }
 }

@@ -6,10 +6,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Cli.Tests;
 
-/// <summary>Answers that a real cluster gives only at certain moments, from a web server that follows a script.</summary>
+/// <summary>
+/// Answers that a real cluster gives only at certain moments, from a web server that follows a script.
+/// </summary>
 public sealed class ScriptedServerTests : IAsyncLifetime
 {
-    private const string OneRow = """ "readTimestamp":"1","items":[{"key":"a","value":"1","version":"1","contentType":"text/plain"}] """;
+    private const string OneRow =
+        """ "readTimestamp":"1","items":[{"key":"a","value":"1","version":"1","contentType":"text/plain"}] """;
 
     private readonly ConcurrentDictionary<string, Queue<string>> _answers = new();
     private readonly ConcurrentQueue<string> _authorizations = new();
@@ -27,7 +30,10 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         {
             _authorizations.Enqueue(context.Request.Headers.Authorization.ToString());
             _onRequest?.Invoke(context.Request.Path.Value!);
-            var answer = _answers.TryGetValue(context.Request.Path.Value!, out var queue) && queue.TryDequeue(out var next) ? next : """{"code":"refused","outcome":"notApplied"}""";
+            var answer =
+                _answers.TryGetValue(context.Request.Path.Value!, out var queue) && queue.TryDequeue(out var next)
+                    ? next
+                    : """{"code":"refused","outcome":"notApplied"}""";
             if (answer.Contains("outcome", StringComparison.Ordinal))
                 (context.Response.StatusCode, context.Response.ContentType) = (400, "application/problem+json");
             return context.Response.WriteAsync(answer, context.RequestAborted);
@@ -43,7 +49,11 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [InlineData("history", "a")]
     public async Task Requests_carry_the_API_key_to_the_endpoint_of_the_option(params string[] args)
     {
-        await (new User("unused") { Key = "secret\n" }).FailsAsync(3, "refused", [.. args, "--endpoint", User.Endpoint]);
+        await (new User("unused") { Key = "secret\n" }).FailsAsync(
+            3,
+            "refused",
+            [.. args, "--endpoint", User.Endpoint]
+        );
 
         Assert.Equal(["Bearer secret"], _authorizations.Distinct());
     }
@@ -51,7 +61,9 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [Fact]
     public async Task A_new_join_token_is_all_that_goes_to_standard_output()
     {
-        const string Token = """ "id":"5d41c07be293","name":"rack2","createdAt":"2030-01-01T00:00:00Z","expiresAt":"2030-01-02T00:00:00Z" """;
+        const string Token =
+            """ "id":"5d41c07be293","name":"rack2","createdAt":"2030-01-01T00:00:"""
+            + """00Z","expiresAt":"2030-01-02T00:00:00Z" """;
         Answer("/v1/admin/tokens", $$"""{{{Token}},"token":"gdbjoin_secret"}""", $$"""{"tokens":[{{{Token}}}]}""");
         Answer("/v1/admin/tokens/5d41c07be293", "");
 
@@ -59,8 +71,14 @@ public sealed class ScriptedServerTests : IAsyncLifetime
 
         Assert.Equal("gdbjoin_secret\n", created.Text);
         Assert.Contains("5d41c07be293, valid until 2030-01-02T00:00:00Z", created.Errors, StringComparison.Ordinal);
-        Assert.Matches(@"5d41c07be293 +rack2 +2030-01-01\S+ +2030-01-02", (await User.SucceedsAsync("tokens", "list")).Text);
-        Assert.Equal(["Revoked token 5d41c07be293."], (await User.SucceedsAsync("tokens", "revoke", "5d41c07be293")).Lines);
+        Assert.Matches(
+            @"5d41c07be293 +rack2 +2030-01-01\S+ +2030-01-02",
+            (await User.SucceedsAsync("tokens", "list")).Text
+        );
+        Assert.Equal(
+            ["Revoked token 5d41c07be293."],
+            (await User.SucceedsAsync("tokens", "revoke", "5d41c07be293")).Lines
+        );
     }
 
     [Fact]
@@ -89,12 +107,18 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [Fact]
     public async Task A_keyspace_moves_only_with_commit_and_its_operation_is_followed()
     {
-        Answer("/v1/keyspaces/k/plan", """{"splits":2,"moves":[{}],"writesAfter":[{"prefix":"us/","roundTrips":{"eu":1,"us":0}}]}""");
+        Answer(
+            "/v1/keyspaces/k/plan",
+            """{"splits":2,"moves":[{}],"writesAfter":[{"prefix":"us/","roundTrips":{"eu":1,"us":0}}]}"""
+        );
         Answer("/v1/keyspaces/k", """{"operation":"7"}""");
         Answer("/v1/operations/7", """{"id":"7","state":"running"}""", """{"id":"7","state":"done"}""");
         string[] line = ["keyspace", "move", "k", "--home", "eu", "--rule", "us/=us,eu"];
 
-        Assert.Matches(@"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range", (await User.SucceedsAsync(line)).Text);
+        Assert.Matches(
+            @"(?s)after +us/\* +eu 1, us 0.*2 splits and change 1 range",
+            (await User.SucceedsAsync(line)).Text
+        );
         Assert.Equal("done", (await User.SucceedsAsync([.. line, "--commit", "--json"])).Members("state").Single());
         await User.FailsAsync(2, "need --home", "keyspace", "create", "k", "--reader", "us");
     }
@@ -105,12 +129,25 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [InlineData("member member unreachable", "true", "null", "degraded")]
     [InlineData("member broken readOnly", "true", "null", "unavailable")]
     [InlineData("member recovering recovering", "true", """{"voters":[{"node":"0"}]}""", "degraded")]
-    [InlineData("member unreachable", "true", """{"joint":true,"voters":[{"node":"0"}],"outgoing":[{"node":"1"}]}""", "unavailable")]
-    public async Task The_verdict_follows_nodes_and_majorities(string states, string live, string configuration, string health)
+    [InlineData(
+        "member unreachable",
+        "true",
+        """{"joint":true,"voters":[{"node":"0"}],"outgoing":[{"node":"1"}]}""",
+        "unavailable"
+    )]
+    public async Task The_verdict_follows_nodes_and_majorities(
+        string states,
+        string live,
+        string configuration,
+        string health
+    )
     {
         var replicas = states.Split(' ').Select((state, node) => $$"""{"node":"{{node}}","state":"{{state}}"}""");
         Answer("/v1/nodes", $$"""{"nodes":[{"live":{{live}}}]}""");
-        Answer("/v1/ranges", $$"""{"ranges":[{"configuration":{{configuration}},"replicas":[{{string.Join(',', replicas)}}]}]}""");
+        Answer(
+            "/v1/ranges",
+            $$"""{"ranges":[{"configuration":{{configuration}},"replicas":[{{string.Join(',', replicas)}}]}]}"""
+        );
         Answer("/v1/operations", """{"operations":[]}""");
 
         var run = await User.RunAsync("status");
@@ -122,11 +159,21 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     [InlineData("eu us ap", "member", "healthy")]
     [InlineData("eu us ap", "unreachable", "degraded")]
     [InlineData("eu eu eu", "member", "degraded")]
-    public async Task A_reader_is_no_voter_and_only_the_home_could_hold_more_voters(string regions, string reader, string health)
+    public async Task A_reader_is_no_voter_and_only_the_home_could_hold_more_voters(
+        string regions,
+        string reader,
+        string health
+    )
     {
-        var nodes = regions.Split(' ').Select((region, node) => $$"""{"name":"{{node}}","region":"{{region}}","state":"active","live":true}""");
+        var nodes = regions
+            .Split(' ')
+            .Select((region, node) => $$"""{"name":"{{node}}","region":"{{region}}","state":"active","live":true}""");
         Answer("/v1/nodes", $$"""{"nodes":[{{string.Join(',', nodes)}}]}""");
-        Answer("/v1/ranges", $$"""{"ranges":[{"replicas":[{"node":"0","state":"member"},{"node":"1","role":"reader","state":"{{reader}}"}]}]}""");
+        Answer(
+            "/v1/ranges",
+            """{"ranges":[{"replicas":[{"node":"0","state":"member"},"""
+                + $$"""{"node":"1","role":"reader","state":"{{reader}}"}]}]}"""
+        );
         Answer("/v1/operations", """{"operations":[]}""");
 
         Assert.Equal(health, (await User.RunAsync("status")).Text.Split(':')[0]);
@@ -157,7 +204,8 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     }
 
     [Fact]
-    public Task An_export_does_not_pretend_to_be_compressed() => User.FailsAsync(2, "does not compress", "export", "all.csv.gz");
+    public Task An_export_does_not_pretend_to_be_compressed() =>
+        User.FailsAsync(2, "does not compress", "export", "all.csv.gz");
 
     [Theory]
     [InlineData(Importer.MaxBatchRows + 1)]
@@ -166,7 +214,11 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     {
         using var directory = new TemporaryDirectory();
         var path = Path.Combine(directory.Path, "rows.csv");
-        await File.WriteAllLinesAsync(path, Enumerable.Range(0, rows).Select(i => $"{i},{i}").Prepend("key,value"), TestContext.Current.CancellationToken);
+        await File.WriteAllLinesAsync(
+            path,
+            Enumerable.Range(0, rows).Select(i => $"{i},{i}").Prepend("key,value"),
+            TestContext.Current.CancellationToken
+        );
         Answer("/v1/keyspaces/default", """{"family":"strong"}""");
         Answer("/v1/transact", """{"committed":true,"commitTimestamp":"1","results":[]}""");
         _onRequest = route =>

@@ -8,7 +8,9 @@ public sealed class TokensVerbTests(ClusterFixture fixture)
     [InlineData("list")]
     [InlineData("revoke", "5d41c07be293")]
     public async Task A_cluster_without_its_own_membership_says_why_it_has_no_tokens(params string[] args) =>
-        Assert.Empty((await fixture.User.FailsAsync(3, "its nodes use --membership or are embedded", ["tokens", .. args])).Output);
+        Assert.Empty(
+            (await fixture.User.FailsAsync(3, "its nodes use --membership or are embedded", ["tokens", .. args])).Output
+        );
 
     [Fact]
     public async Task A_token_in_place_of_its_id_is_neither_sent_nor_shown()

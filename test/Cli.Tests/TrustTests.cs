@@ -50,8 +50,10 @@ public sealed class TrustTests : IAsyncDisposable
     public async Task A_file_works_as_people_save_it(string encoding, string lineEnd, string before)
     {
         using var other = CreateAuthority("CN=other");
-        var text = before + $"{_authority.ExportCertificatePem()}\n{other.ExportCertificatePem()}".ReplaceLineEndings(lineEnd);
-        await File.WriteAllTextAsync(_directory["ca.pem"], text, Encoding.GetEncoding(encoding), Token); // with a byte-order mark, except for ASCII
+        var text =
+            before + $"{_authority.ExportCertificatePem()}\n{other.ExportCertificatePem()}".ReplaceLineEndings(lineEnd);
+        // With a byte-order mark, except for ASCII.
+        await File.WriteAllTextAsync(_directory["ca.pem"], text, Encoding.GetEncoding(encoding), Token);
 
         await new User(await ServeAsync(Issue(_authority))).SucceedsAsync("keys", "list", "--ca", _directory["ca.pem"]);
     }
@@ -64,8 +66,16 @@ public sealed class TrustTests : IAsyncDisposable
         using var sameName = CreateAuthority("CN=ours");
         var user = new User(await ServeAsync(Issue(_authority)));
 
-        await user.FailsAsync(3, "does not know its issuer, CN=ours. Name the PEM file of the right authority with --ca or GRAINDB_CA.", args);
-        await (user with { Ca = Save(sameName) }).FailsAsync(3, "vouches for its issuer, CN=ours. Name the PEM file", args);
+        await user.FailsAsync(
+            3,
+            "does not know its issuer, CN=ours. Name the PEM file of the right authority with --ca or GRAINDB_CA.",
+            args
+        );
+        await (user with { Ca = Save(sameName) }).FailsAsync(
+            3,
+            "vouches for its issuer, CN=ours. Name the PEM file",
+            args
+        );
 
         Assert.Equal(0, _requests);
     }
@@ -74,14 +84,23 @@ public sealed class TrustTests : IAsyncDisposable
     public async Task The_right_authority_excuses_no_wrong_name_time_or_purpose()
     {
         var forClients = new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], critical: false);
-        foreach (var (certificate, reason) in new[]
+        foreach (
+            var (certificate, reason) in new[]
+            {
+                (Issue(_authority, name: "db.example"), "It is for db.example. Use such a name"),
+                (Issue(_authority, days: -1), "has expired"),
+                (Issue(_authority, extensions: forClients), "NotValidForUsage"),
+            }
+        )
         {
-            (Issue(_authority, name: "db.example"), "It is for db.example. Use such a name"),
-            (Issue(_authority, days: -1), "has expired"),
-            (Issue(_authority, extensions: forClients), "NotValidForUsage"),
-        })
-        {
-            await new User(await ServeAsync(certificate)).FailsAsync(3, reason, "keys", "list", "--ca", Save(_authority));
+            await new User(await ServeAsync(certificate)).FailsAsync(
+                3,
+                reason,
+                "keys",
+                "list",
+                "--ca",
+                Save(_authority)
+            );
         }
 
         Assert.Equal(0, _requests);
@@ -93,7 +112,11 @@ public sealed class TrustTests : IAsyncDisposable
         using var offered = new TcpListener(IPAddress.Loopback, 0);
         offered.Start();
         string[] address = [$"http://{offered.LocalEndpoint}/"];
-        X509Extension[] links = [new X509AuthorityInformationAccessExtension(address, address), CertificateRevocationListBuilder.BuildCrlDistributionPointExtension(address)];
+        X509Extension[] links =
+        [
+            new X509AuthorityInformationAccessExtension(address, address),
+            CertificateRevocationListBuilder.BuildCrlDistributionPointExtension(address),
+        ];
         using var other = CreateAuthority("CN=other");
         var user = new User(await ServeAsync(Issue(_authority, extensions: links)));
 
@@ -114,20 +137,35 @@ public sealed class TrustTests : IAsyncDisposable
         if (text is not null)
             await File.WriteAllTextAsync(file, text, Token);
 
-        await new User(endpoint).FailsAsync(2, $"'{file}' of --ca or GRAINDB_CA {reason}", "keys", "list", "--ca", file);
-        Assert.Contains(reason, Assert.Throws<ArgumentException>(() => new GrainDbClient($"{endpoint};CA={file}")).Message, StringComparison.Ordinal);
+        await new User(endpoint).FailsAsync(
+            2,
+            $"'{file}' of --ca or GRAINDB_CA {reason}",
+            "keys",
+            "list",
+            "--ca",
+            file
+        );
+        Assert.Contains(
+            reason,
+            Assert.Throws<ArgumentException>(() => new GrainDbClient($"{endpoint};CA={file}")).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task The_client_goes_on_to_an_endpoint_that_it_trusts_and_gives_up_if_there_is_none()
     {
-        var endpoints = $"{await ServeAsync(Issue(_authority, days: -1))},{await ServeAsync(Issue(_authority))};PreferNearest=false;Timeout=60";
+        var endpoints =
+            $"{await ServeAsync(Issue(_authority, days: -1))},{await ServeAsync(Issue(_authority))};"
+            + "PreferNearest=false;Timeout=60";
         using var trusting = new GrainDbClient($"{endpoints};CA={Save(_authority)}");
         var options = GrainDbClientOptions.Parse(endpoints);
         options.ConfigureHandler = handler => handler.ConnectTimeout = Hanging.Limit;
         using var unaware = new GrainDbClient(options);
 
-        var refused = await Assert.ThrowsAsync<GrainDbException>(() => unaware.Keyspace("default").DeleteAsync("a", Token));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            unaware.Keyspace("default").DeleteAsync("a", Token)
+        );
         Assert.Equal(("untrusted_certificate", Outcome.NotApplied, 2), (refused.Code, refused.Outcome, _handshakes));
         Assert.Contains("CaFile (CA= in a connection string)", refused.Detail, StringComparison.Ordinal);
 
@@ -144,17 +182,30 @@ public sealed class TrustTests : IAsyncDisposable
     }
 
     /// <summary>Issues a certificate for a name, or for 127.0.0.1.</summary>
-    private static X509Certificate2 Issue(X509Certificate2 authority, string? name = null, int days = 1, params X509Extension[] extensions)
+    private static X509Certificate2 Issue(
+        X509Certificate2 authority,
+        string? name = null,
+        int days = 1,
+        params X509Extension[] extensions
+    )
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (request, names) = (new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256), new SubjectAlternativeNameBuilder());
+        var (request, names) = (
+            new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256),
+            new SubjectAlternativeNameBuilder()
+        );
         if (name is null)
             names.AddIpAddress(IPAddress.Loopback);
         else
             names.AddDnsName(name);
         foreach (var extension in extensions.Append(names.Build()))
             request.CertificateExtensions.Add(extension);
-        using var issued = request.Create(authority, Now.AddDays(-2), Now.AddDays(days), RandomNumberGenerator.GetBytes(8));
+        using var issued = request.Create(
+            authority,
+            Now.AddDays(-2),
+            Now.AddDays(days),
+            RandomNumberGenerator.GetBytes(8)
+        );
         return issued.CopyWithPrivateKey(key);
     }
 
@@ -168,10 +219,24 @@ public sealed class TrustTests : IAsyncDisposable
     /// <summary>Starts a server that answers every request with success, and returns its address.</summary>
     private async Task<string> ServeAsync(X509Certificate2 certificate)
     {
-        var tls = new SslServerAuthenticationOptions { ServerCertificateContext = SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true) };
+        var tls = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = SslStreamCertificateContext.Create(
+                certificate,
+                additionalCertificates: null,
+                offline: true
+            ),
+        };
         var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(
-            kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = Shake, HandshakeTimeout = Hanging.Limit })));
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
+                kestrel.Listen(IPAddress.Loopback, 0, listen =>
+                    listen.UseHttps(
+                        new TlsHandshakeCallbackOptions { OnConnection = Shake, HandshakeTimeout = Hanging.Limit }
+                    )
+                )
+            );
         var server = builder.Build();
         _servers.Add(server);
         server.Run(context =>

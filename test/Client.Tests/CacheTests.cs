@@ -21,7 +21,11 @@ public sealed class CacheTests : IDisposable
 
     public CacheTests(ClusterFixture fixture)
     {
-        _services = new ServiceCollection().AddSingleton(fixture.Client).AddSingleton<TimeProvider>(_time).AddGrainDbCache(prefix: _prefix).BuildServiceProvider();
+        _services = new ServiceCollection()
+            .AddSingleton(fixture.Client)
+            .AddSingleton<TimeProvider>(_time)
+            .AddGrainDbCache(prefix: _prefix)
+            .BuildServiceProvider();
         _cache = _services.GetRequiredService<IDistributedCache>();
         _stored = fixture.Client.EventualKeyspace("cache");
         _http = fixture.Cluster.Nodes[0].Http;
@@ -57,7 +61,9 @@ public sealed class CacheTests : IDisposable
         Assert.True(stored.Headers.Contains("GrainDb-Expires-At"));
         Assert.Equal("value", await GetAfterAsync(59));
         Assert.Null(await GetAfterAsync(1));
-        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => SetAsync("late", new() { AbsoluteExpiration = _time.GetUtcNow() }));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() =>
+            SetAsync("late", new() { AbsoluteExpiration = _time.GetUtcNow() })
+        );
     }
 
     [Fact]
@@ -93,7 +99,11 @@ public sealed class CacheTests : IDisposable
         var seen = await FindAsync();
         var renewal = CacheEntry.Choose(seen.Values, Now)!.Renew(Now);
 
-        await (next is null ? _cache.RemoveAsync("key", Ending) : SetAsync(next, new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMinutes(1) }));
+        await (
+            next is null
+                ? _cache.RemoveAsync("key", Ending)
+                : SetAsync(next, new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMinutes(1) })
+        );
         await _stored.PutAsync($"{_prefix}key", renewal.Encode(), seen.Context, renewal.TimeToLive(Now), Ending);
 
         Assert.Equal(next, await GetAfterAsync(0));
@@ -104,16 +114,24 @@ public sealed class CacheTests : IDisposable
     public void Successors_stay_stored_for_as_long_as_a_renewal_of_the_old_entry_could_live()
     {
         var old = CacheEntry.Create([1], new() { SlidingExpiration = Hour }, Now);
-        var second = CacheEntry.Create([2], new() { AbsoluteExpirationRelativeToNow = Hour / 2 }, Now).Replacing([old.Encode()], Now);
+        var second = CacheEntry
+            .Create([2], new() { AbsoluteExpirationRelativeToNow = Hour / 2 }, Now)
+            .Replacing([old.Encode()], Now);
 
-        Assert.Equal(old.Renew(Now).TimeToLive(Now), CacheEntry.Removed.Replacing([second.Encode()], Now).TimeToLive(Now));
+        Assert.Equal(
+            old.Renew(Now).TimeToLive(Now),
+            CacheEntry.Removed.Replacing([second.Encode()], Now).TimeToLive(Now)
+        );
     }
 
     [Theory]
     [InlineData(1, 1)]
     [InlineData(1000, 1000)]
     [InlineData(null, 7 * 24)]
-    public void A_removal_stays_stored_until_a_copy_of_the_entry_would_expire_or_else_for_a_week(int? hours, int storedHours)
+    public void A_removal_stays_stored_until_a_copy_of_the_entry_would_expire_or_else_for_a_week(
+        int? hours,
+        int storedHours
+    )
     {
         var old = CacheEntry.Create([1], new() { AbsoluteExpirationRelativeToNow = hours * Hour }, Now);
 
@@ -127,7 +145,11 @@ public sealed class CacheTests : IDisposable
     {
         await SetAsync("old", new());
         var copy = (await FindAsync()).Values[0];
-        await (next is null ? _cache.RemoveAsync("key", Ending) : SetAsync(next, new() { AbsoluteExpirationRelativeToNow = Hour }));
+        await (
+            next is null
+                ? _cache.RemoveAsync("key", Ending)
+                : SetAsync(next, new() { AbsoluteExpirationRelativeToNow = Hour })
+        );
         await _stored.PutAsync($"{_prefix}key", copy, context: null, cancellationToken: Ending);
         Assert.Contains(copy, (await FindAsync()).Values);
 
@@ -151,7 +173,11 @@ public sealed class CacheTests : IDisposable
     [Fact]
     public async Task More_programs_than_a_key_has_room_for_siblings_can_set_it_at_once()
     {
-        await Task.WhenAll(Enumerable.Range(0, 64).Select(_ => new DistributedCache(_stored, _prefix, _time).SetStringAsync("key", "value", Ending)));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 64)
+                .Select(_ => new DistributedCache(_stored, _prefix, _time).SetStringAsync("key", "value", Ending))
+        );
 
         Assert.Equal("value", await GetAfterAsync(0));
     }
@@ -164,7 +190,8 @@ public sealed class CacheTests : IDisposable
         Assert.Null(await GetAfterAsync(0));
     }
 
-    private Task SetAsync(string value, DistributedCacheEntryOptions options) => _cache.SetStringAsync("key", value, options, Ending);
+    private Task SetAsync(string value, DistributedCacheEntryOptions options) =>
+        _cache.SetStringAsync("key", value, options, Ending);
 
     private Task<Siblings<Blob>> FindAsync() => _stored.GetAsync($"{_prefix}key", Ending);
 
@@ -176,7 +203,12 @@ public sealed class CacheTests : IDisposable
 
     private sealed class WriteRefusingHandler() : DelegatingHandler(new SocketsHttpHandler())
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            request.Method == HttpMethod.Put ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden)) : base.SendAsync(request, cancellationToken);
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        ) =>
+            request.Method == HttpMethod.Put
+                ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.Forbidden))
+                : base.SendAsync(request, cancellationToken);
     }
 }

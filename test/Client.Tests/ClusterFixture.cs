@@ -12,13 +12,17 @@ public sealed class ClusterFixture : IAsyncLifetime
 
     public GrainDbClient Client { get; private set; } = null!;
 
-    /// <summary>Options for a client of all nodes. Its time limit is the longest, because a busy machine can stand still for more than the usual ten seconds.</summary>
-    public static GrainDbClientOptions OptionsFor(GrainDbCluster cluster) => new()
-    {
-        Endpoints = [.. cluster.Nodes.Select(node => node.Address.ToString())],
-        Timeout = TimeSpan.FromSeconds(60),
-        PreferNearest = false, // so a test knows which node is in use
-    };
+    /// <summary>
+    /// Options for a client of all nodes. Its time limit is the longest, because a busy machine can stand still for
+    /// more than the usual ten seconds.
+    /// </summary>
+    public static GrainDbClientOptions OptionsFor(GrainDbCluster cluster) =>
+        new()
+        {
+            Endpoints = [.. cluster.Nodes.Select(node => node.Address.ToString())],
+            Timeout = TimeSpan.FromSeconds(60),
+            PreferNearest = false, // so a test knows which node is in use
+        };
 
     public async ValueTask InitializeAsync()
     {
@@ -30,9 +34,13 @@ public sealed class ClusterFixture : IAsyncLifetime
         await Client.CreateKeyspaceAsync("tags", KeyspaceKind.Sets);
         await Client.CreateKeyspaceAsync("profiles", KeyspaceKind.Maps);
         await CreateAsync("/v1/inventory/apple", """{"available":1000,"price":"0.50"}""");
-        await Client.Sagas.DefineAsync("sale", 1, """
+        await Client.Sagas.DefineAsync(
+            "sale",
+            1,
+            """
             {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"paid"}]}
-            """);
+            """
+        );
     }
 
     public async ValueTask DisposeAsync()

@@ -26,7 +26,9 @@ public sealed class ConnectionTests(ClusterFixture fixture)
         using var client = new GrainDbClient($"{server.Urls.Single()};Key=secret;Timeout=60");
 
         await Assert.ThrowsAsync<GrainDbException>(() => client.Keyspace("default").GetAsync("key", Ending));
-        await Assert.ThrowsAsync<GrainDbException>(async () => await client.Keyspace("default").WatchAsync(cancellationToken: Ending).FirstAsync(Ending));
+        await Assert.ThrowsAsync<GrainDbException>(async () =>
+            await client.Keyspace("default").WatchAsync(cancellationToken: Ending).FirstAsync(Ending)
+        );
 
         Assert.Equal(["Bearer secret", "Bearer secret"], seen);
     }
@@ -41,16 +43,31 @@ public sealed class ConnectionTests(ClusterFixture fixture)
             context.Response.StatusCode = parents.Count == 1 ? 503 : 403;
         });
         var options = GrainDbClientOptions.Parse($"{server.Urls.Single()};Timeout=60");
-        options.ConfigureHandler = handler => handler.ConnectTimeout = Hanging.Limit; // a busy machine must not add a retry
+        // A busy machine must not add a retry.
+        options.ConfigureHandler = handler => handler.ConnectTimeout = Hanging.Limit;
         using var client = new GrainDbClient(options);
         using var telemetry = new Telemetry();
 
-        await Assert.ThrowsAsync<GrainDbException>(() => client.Keyspace("orders").PutAsync("key", "value", cancellationToken: Ending));
+        await Assert.ThrowsAsync<GrainDbException>(() =>
+            client.Keyspace("orders").PutAsync("key", "value", cancellationToken: Ending)
+        );
 
         var span = Assert.Single(telemetry.Spans);
-        Assert.Equal(("put orders", telemetry.Caller.SpanId, ActivityStatusCode.Error), (span.DisplayName, span.ParentSpanId, span.Status));
-        Assert.Equal([span.TraceId, span.TraceId], parents.Select(parent => ActivityContext.Parse(parent!, traceState: null).TraceId));
-        Assert.Equal(["graindb.client.retries graindb put orders http_503", "db.client.operation.duration graindb put orders http_403"], telemetry.Measurements);
+        Assert.Equal(
+            ("put orders", telemetry.Caller.SpanId, ActivityStatusCode.Error),
+            (span.DisplayName, span.ParentSpanId, span.Status)
+        );
+        Assert.Equal(
+            [span.TraceId, span.TraceId],
+            parents.Select(parent => ActivityContext.Parse(parent!, traceState: null).TraceId)
+        );
+        Assert.Equal(
+            [
+                "graindb.client.retries graindb put orders http_503",
+                "db.client.operation.duration graindb put orders http_403",
+            ],
+            telemetry.Measurements
+        );
     }
 
     [Fact]
@@ -58,11 +75,16 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     {
         using var telemetry = new Telemetry();
 
-        await fixture.Client.TransactAsync(txn => txn.GetAsync(fixture.Client.Keyspace("default"), "no such key", Ending), cancellationToken: Ending);
+        await fixture.Client.TransactAsync(
+            txn => txn.GetAsync(fixture.Client.Keyspace("default"), "no such key", Ending),
+            cancellationToken: Ending
+        );
 
         var spans = telemetry.Spans.TakeLast(4).ToList();
         Assert.Equal(["begin", "get default", "commit", "transaction"], spans.Select(span => span.DisplayName));
-        Assert.All(spans[..3], span => Assert.Equal((spans[3].SpanId, ActivityStatusCode.Unset), (span.ParentSpanId, span.Status)));
+        Assert.All(spans[..3], span =>
+            Assert.Equal((spans[3].SpanId, ActivityStatusCode.Unset), (span.ParentSpanId, span.Status))
+        );
     }
 
     [Fact]
@@ -70,7 +92,9 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     {
         var time = new FakeTimeProvider();
         var network = new Distances(time) { Near = "two" };
-        using var client = new GrainDbClient(new Transport(new() { Endpoints = ["http://one", "http://two", "http://three"] }, network, time));
+        using var client = new GrainDbClient(
+            new Transport(new() { Endpoints = ["http://one", "http://two", "http://three"] }, network, time)
+        );
         using var hanging = new CancellationTokenSource(Hanging.Limit);
 
         foreach (var near in new[] { "two", "three" })
@@ -88,12 +112,24 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     [Fact]
     public async Task A_transaction_goes_on_when_the_client_moves_to_another_node()
     {
-        using var client = new GrainDbClient(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), new Rotation(fixture.Cluster), TimeProvider.System));
+        using var client = new GrainDbClient(
+            new Transport(
+                ClusterFixture.OptionsFor(fixture.Cluster),
+                new Rotation(fixture.Cluster),
+                TimeProvider.System
+            )
+        );
         var orders = client.Keyspace<Order>("default");
 
-        await client.TransactAsync(txn => txn.PutAsync(orders, "moved", new("Ada", 1), cancellationToken: Ending), cancellationToken: Ending);
+        await client.TransactAsync(
+            txn => txn.PutAsync(orders, "moved", new("Ada", 1), cancellationToken: Ending),
+            cancellationToken: Ending
+        );
 
-        Assert.Equal("""{"customer":"Ada","apples":1}""", (await client.Keyspace("default").GetAsync("moved", Ending))!.Value.Text);
+        Assert.Equal(
+            """{"customer":"Ada","apples":1}""",
+            (await client.Keyspace("default").GetAsync("moved", Ending))!.Value.Text
+        );
     }
 
     private static async Task<WebApplication> ServeAsync(Action<HttpContext> answer)
@@ -115,7 +151,10 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     {
         public required string Near { get; set; }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             if (request.RequestUri!.AbsolutePath == "/health/live" && request.RequestUri.Host != Near)
                 time.Advance(TimeSpan.FromMilliseconds(20));
@@ -128,9 +167,15 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     {
         private int _requests;
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
-            request.RequestUri = new Uri(cluster.Nodes[_requests++ % cluster.Nodes.Count].Address, request.RequestUri!.PathAndQuery);
+            request.RequestUri = new Uri(
+                cluster.Nodes[_requests++ % cluster.Nodes.Count].Address,
+                request.RequestUri!.PathAndQuery
+            );
             return base.SendAsync(request, cancellationToken);
         }
     }

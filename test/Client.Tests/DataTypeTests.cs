@@ -28,11 +28,18 @@ public sealed class DataTypeTests(ClusterFixture fixture)
         var maps = _db.Maps<Order>("profiles");
         var key = new Key(new byte[] { 0, 255 });
 
-        await maps.SetManyAsync(key, [new("A", new("Ada", 1)), new("B", new("Bob", 2)), new("C", new("Cy", 3))], Ending);
+        await maps.SetManyAsync(
+            key,
+            [new("A", new("Ada", 1)), new("B", new("Bob", 2)), new("C", new("Cy", 3))],
+            Ending
+        );
         await maps.SetAsync(key, "A", new("Ada", 4), Ending);
         await maps.RemoveAsync(key, ["B"], Ending);
 
-        Assert.Equal(new Dictionary<string, Order> { ["A"] = new("Ada", 4), ["C"] = new("Cy", 3) }, await maps.GetAsync(key, Ending));
+        Assert.Equal(
+            new Dictionary<string, Order> { ["A"] = new("Ada", 4), ["C"] = new("Cy", 3) },
+            await maps.GetAsync(key, Ending)
+        );
         await Assert.ThrowsAsync<ValueFormatException>(() => _db.Maps<int>("profiles").GetAsync(key, Ending));
         await maps.DeleteAsync(key, Ending);
         Assert.Empty(await maps.GetAsync(key, Ending));
@@ -42,7 +49,15 @@ public sealed class DataTypeTests(ClusterFixture fixture)
     [InlineData(KeyspaceKind.Strong, "readers names the home 'moon'")]
     [InlineData(KeyspaceKind.Counters, "'moon' is named twice")]
     public async Task The_regions_of_a_new_keyspace_reach_the_database(KeyspaceKind kind, string refusal) =>
-        Assert.Contains(refusal, (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceInAsync("far", ["moon", "moon"], kind, Ending))).Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            refusal,
+            (
+                await Assert.ThrowsAsync<GrainDbException>(() =>
+                    _db.CreateKeyspaceInAsync("far", ["moon", "moon"], kind, Ending)
+                )
+            ).Detail,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task A_register_has_its_newest_value()
@@ -74,11 +89,20 @@ public sealed class DataTypeTests(ClusterFixture fixture)
     public async Task Creating_a_keyspace_again_accepts_the_settings_of_an_operator()
     {
         using var settings = new StringContent("""{"retention":"2h"}""", null, "application/json");
-        using var created = await fixture.Cluster.Nodes[0].Http.PutAsync(new Uri("/v1/keyspaces/tuned", UriKind.Relative), settings, Ending);
+        using var created = await fixture
+            .Cluster.Nodes[0]
+            .Http.PutAsync(new Uri("/v1/keyspaces/tuned", UriKind.Relative), settings, Ending);
         created.EnsureSuccessStatusCode();
 
         await _db.CreateKeyspaceAsync("tuned", KeyspaceKind.Strong, Ending);
-        Assert.Equal("keyspace_exists", (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceAsync("tuned", KeyspaceKind.Siblings, Ending))).Code);
+        Assert.Equal(
+            "keyspace_exists",
+            (
+                await Assert.ThrowsAsync<GrainDbException>(() =>
+                    _db.CreateKeyspaceAsync("tuned", KeyspaceKind.Siblings, Ending)
+                )
+            ).Code
+        );
     }
 
     [Fact]
@@ -87,7 +111,14 @@ public sealed class DataTypeTests(ClusterFixture fixture)
         await _db.Counters("hits").IncrementAsync("kind", cancellationToken: Ending);
 
         await _db.CreateKeyspaceAsync("hits", KeyspaceKind.Counters, Ending);
-        Assert.Equal("keyspace_exists", (await Assert.ThrowsAsync<GrainDbException>(() => _db.CreateKeyspaceAsync("hits", KeyspaceKind.LastWriterWins, Ending))).Code);
+        Assert.Equal(
+            "keyspace_exists",
+            (
+                await Assert.ThrowsAsync<GrainDbException>(() =>
+                    _db.CreateKeyspaceAsync("hits", KeyspaceKind.LastWriterWins, Ending)
+                )
+            ).Code
+        );
         await Assert.ThrowsAsync<InvalidOperationException>(() => _db.Sets("hits").DeleteAsync("kind", Ending));
     }
 }

@@ -81,7 +81,8 @@ public sealed class EndpointsTests
     [InlineData("localhost:8080")]
     [InlineData("ftp://localhost")]
     [InlineData("http://localhost?a=b")]
-    public void A_wrong_address_is_refused(string address) => Assert.Throws<ArgumentException>(() => new GrainDbClient(address));
+    public void A_wrong_address_is_refused(string address) =>
+        Assert.Throws<ArgumentException>(() => new GrainDbClient(address));
 
     private Endpoints.Endpoint Choose(string expected)
     {

@@ -2,7 +2,10 @@ namespace GrainDb.Client.Tests;
 
 public sealed class EventualTests(ClusterFixture fixture)
 {
-    private readonly EventualKeyspace<string[]> _carts = fixture.Client.EventualKeyspace("carts", ShopJson.Default.StringArray);
+    private readonly EventualKeyspace<string[]> _carts = fixture.Client.EventualKeyspace(
+        "carts",
+        ShopJson.Default.StringArray
+    );
     private readonly EventualKeyspace<Blob> _texts = fixture.Client.EventualKeyspace("carts");
     private readonly CounterKeyspace _hits = fixture.Client.Counters("hits");
 
@@ -40,7 +43,9 @@ public sealed class EventualTests(ClusterFixture fixture)
     [Fact]
     public async Task Each_increment_counts_once()
     {
-        await Task.WhenAll(Enumerable.Range(1, 10).Select(by => _hits.IncrementAsync("counter", by, cancellationToken: Ending)));
+        await Task.WhenAll(
+            Enumerable.Range(1, 10).Select(by => _hits.IncrementAsync("counter", by, cancellationToken: Ending))
+        );
         for (var attempt = 0; attempt < 2; attempt++)
             await _hits.IncrementAsync("counter", -5, "once", Ending);
 

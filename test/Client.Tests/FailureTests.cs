@@ -4,7 +4,10 @@ using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Tests;
 
-/// <summary>Nothing is lost, counted twice or repeated when answers get lost, streams break and nodes die. A client that makes a mistake is noticed.</summary>
+/// <summary>
+/// Nothing is lost, counted twice or repeated when answers get lost, streams break and nodes die. A client that makes a
+/// mistake is noticed.
+/// </summary>
 public sealed class FailureTests(ClusterFixture fixture)
 {
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
@@ -27,7 +30,8 @@ public sealed class FailureTests(ClusterFixture fixture)
         if (sendsKeys)
             Assert.Equal(Count, counted);
         else
-            Assert.InRange(counted, 2L * Count, losses.Requests); // an attempt that failed by itself may have counted too
+            // An attempt that failed by itself may have counted too.
+            Assert.InRange(counted, 2L * Count, losses.Requests);
     }
 
     [Theory]
@@ -45,7 +49,12 @@ public sealed class FailureTests(ClusterFixture fixture)
 
         var breaks = new StreamBreakingHandler(sendsCursors ? null : from);
         using var client = Connect(breaks);
-        var seen = await client.Keyspace("default").WatchAsync(prefix, from, Ending).Take(Count).Select(change => change.Version).ToListAsync(Ending);
+        var seen = await client
+            .Keyspace("default")
+            .WatchAsync(prefix, from, Ending)
+            .Take(Count)
+            .Select(change => change.Version)
+            .ToListAsync(Ending);
 
         Assert.True(breaks.Count > 1, "no stream broke, so this proves nothing");
         Assert.Equal(sendsCursors, written.SequenceEqual(seen));
@@ -62,7 +71,10 @@ public sealed class FailureTests(ClusterFixture fixture)
         var from = await texts.PutAsync("begin", "", cancellationToken: Ending);
         var written = new ConcurrentDictionary<string, string>();
         var counted = new StrongBox<long>();
-        var (isWarm, isKilled) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new StrongBox<bool>());
+        var (isWarm, isKilled) = (
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+            new StrongBox<bool>()
+        );
         var left = 200; // rounds after the death
 
         var seen = new List<(string Key, string Version)>();
@@ -76,28 +88,43 @@ public sealed class FailureTests(ClusterFixture fixture)
                     seen.Add((change.Key.ToString(), change.Version));
                 }
             },
-            Ending);
-        var writers = Enumerable.Range(0, Writers).Select(writer => Task.Run(
-            async () =>
-            {
-                for (var i = 0; !Volatile.Read(ref isKilled.Value) || Interlocked.Decrement(ref left) >= 0; i++)
-                {
-                    var key = $"load/{writer}/{i}";
-                    written[key] = await texts.PutAsync(key, "value", cancellationToken: Ending);
-                    await texts.IncrementAsync("count", cancellationToken: Ending);
-                    await client.TransactAsync(
-                        async txn =>
+            Ending
+        );
+        var writers = Enumerable
+            .Range(0, Writers)
+            .Select(writer =>
+                Task.Run(
+                    async () =>
+                    {
+                        for (var i = 0; !Volatile.Read(ref isKilled.Value) || Interlocked.Decrement(ref left) >= 0; i++)
                         {
-                            var count = long.Parse((await txn.GetAsync(texts, $"count/{writer}", Ending))?.Value.Text ?? "0");
-                            await txn.PutAsync(texts, $"count/{writer}", $"{count + 1}", cancellationToken: Ending);
-                        },
-                        new TransactionOptions { RetryFor = Hanging.Limit },
-                        Ending);
-                    if (Interlocked.Increment(ref counted.Value) == roundsBefore)
-                        isWarm.SetResult();
-                }
-            },
-            Ending)).ToList();
+                            var key = $"load/{writer}/{i}";
+                            written[key] = await texts.PutAsync(key, "value", cancellationToken: Ending);
+                            await texts.IncrementAsync("count", cancellationToken: Ending);
+                            await client.TransactAsync(
+                                async txn =>
+                                {
+                                    var count = long.Parse(
+                                        (await txn.GetAsync(texts, $"count/{writer}", Ending))?.Value.Text ?? "0"
+                                    );
+                                    await txn.PutAsync(
+                                        texts,
+                                        $"count/{writer}",
+                                        $"{count + 1}",
+                                        cancellationToken: Ending
+                                    );
+                                },
+                                new TransactionOptions { RetryFor = Hanging.Limit },
+                                Ending
+                            );
+                            if (Interlocked.Increment(ref counted.Value) == roundsBefore)
+                                isWarm.SetResult();
+                        }
+                    },
+                    Ending
+                )
+            )
+            .ToList();
 
         await await Task.WhenAny(isWarm.Task, Task.WhenAll(writers), watch); // a writer that fails must fail the test
         await cluster.KillAsync(cluster.Nodes[0]); // the first endpoint, which the client uses
@@ -107,24 +134,43 @@ public sealed class FailureTests(ClusterFixture fixture)
         await watch;
 
         Assert.Equal($"{counted.Value}", (await texts.GetAsync("count", Ending))!.Value.Text);
-        Assert.Equal(counted.Value, await texts.ScanAsync(KeyRange.Prefix("count/")).Select(entry => long.Parse(entry.Value.Text)).SumAsync(Ending));
-        var stored = await texts.ScanAsync(KeyRange.Prefix("load/")).Select(entry => (entry.Key.ToString(), entry.Version)).ToListAsync(Ending);
+        Assert.Equal(
+            counted.Value,
+            await texts
+                .ScanAsync(KeyRange.Prefix("count/"))
+                .Select(entry => long.Parse(entry.Value.Text))
+                .SumAsync(Ending)
+        );
+        var stored = await texts
+            .ScanAsync(KeyRange.Prefix("load/"))
+            .Select(entry => (entry.Key.ToString(), entry.Version))
+            .ToListAsync(Ending);
         var expected = written.Select(pair => (pair.Key, pair.Value)).Order().ToList();
         Assert.Equal(expected, stored.Where(entry => entry.Item1 != "load/end").Order());
         Assert.Equal(expected, seen.Order());
-        Assert.Equal(seen.Select(change => change.Version).Order(StringComparer.Ordinal), seen.Select(change => change.Version));
+        Assert.Equal(
+            seen.Select(change => change.Version).Order(StringComparer.Ordinal),
+            seen.Select(change => change.Version)
+        );
     }
 
-    private GrainDbClient Connect(HttpMessageHandler handler) => new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System));
+    private GrainDbClient Connect(HttpMessageHandler handler) =>
+        new(new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System));
 
-    /// <summary>Loses the first successful answer to every transaction. It can also play a client that sends no idempotency keys.</summary>
+    /// <summary>
+    /// Loses the first successful answer to every transaction. It can also play a client that sends no idempotency
+    /// keys.
+    /// </summary>
     private sealed class AnswerLosingHandler(bool sendsKeys) : DelegatingHandler(new SocketsHttpHandler())
     {
         private bool _isRepeated;
 
         public long Requests { get; private set; }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             if (!sendsKeys)
                 request.Headers.Remove("Idempotency-Key");
@@ -140,20 +186,28 @@ public sealed class FailureTests(ClusterFixture fixture)
         }
     }
 
-    /// <summary>Breaks every stream after some bytes, wherever that is. It can also play a client that always begins at the same place.</summary>
+    /// <summary>
+    /// Breaks every stream after some bytes, wherever that is. It can also play a client that always begins at the same
+    /// place.
+    /// </summary>
     private sealed class StreamBreakingHandler(string? alwaysFrom) : DelegatingHandler(new SocketsHttpHandler())
     {
         private const int Bytes = 3_000;
 
         public int Count { get; private set; }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             if (alwaysFrom is not null)
                 request.RequestUri = new Uri($"{request.RequestUri!.AbsoluteUri.Split("&from=")[0]}&from={alwaysFrom}");
             var response = await base.SendAsync(request, cancellationToken);
             Count++;
-            response.Content = new StreamContent(new BreakingStream(await response.Content.ReadAsStreamAsync(cancellationToken), Bytes));
+            response.Content = new StreamContent(
+                new BreakingStream(await response.Content.ReadAsStreamAsync(cancellationToken), Bytes)
+            );
             return response;
         }
     }
@@ -171,9 +225,16 @@ public sealed class FailureTests(ClusterFixture fixture)
 
         public override long Length => throw new NotSupportedException();
 
-        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+        public override long Position
+        {
+            get => throw new NotSupportedException();
+            set => throw new NotSupportedException();
+        }
 
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        public override async ValueTask<int> ReadAsync(
+            Memory<byte> buffer,
+            CancellationToken cancellationToken = default
+        )
         {
             if (_left == 0)
                 throw new IOException("The connection broke.");

@@ -18,7 +18,11 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
 
         Assert.NotNull(entry);
         Assert.Equal((new Order("Ada", 3), version), (entry.Value, entry.Version));
-        Assert.InRange(entry.ExpiresAt!.Value, DateTimeOffset.UtcNow.AddMinutes(50), DateTimeOffset.UtcNow.AddMinutes(61));
+        Assert.InRange(
+            entry.ExpiresAt!.Value,
+            DateTimeOffset.UtcNow.AddMinutes(50),
+            DateTimeOffset.UtcNow.AddMinutes(61)
+        );
     }
 
     [Fact]
@@ -39,7 +43,10 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         await _texts.PutAsync(text, text, cancellationToken: Ending);
 
         Assert.Equal(text, (await _texts.GetAsync(text, Ending))?.Value.Text);
-        Assert.Equal(text, (await _texts.ScanAsync(KeyRange.Between(text, text + "\0")).SingleAsync(Ending)).Key.ToString());
+        Assert.Equal(
+            text,
+            (await _texts.ScanAsync(KeyRange.Between(text, text + "\0")).SingleAsync(Ending)).Key.ToString()
+        );
         Assert.Single(await _texts.HistoryAsync(text, Ending).ToListAsync(Ending));
         await _texts.DeleteAsync(text, Ending);
         Assert.Null(await _texts.GetAsync(text, Ending));
@@ -88,7 +95,10 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         await _texts.PutAsync("past", "2", cancellationToken: Ending);
         await _texts.DeleteAsync("past", Ending);
 
-        var history = await _texts.HistoryAsync("past", Ending).Select(version => version.IsDeleted ? "deleted" : version.Value.Text).ToListAsync(Ending);
+        var history = await _texts
+            .HistoryAsync("past", Ending)
+            .Select(version => version.IsDeleted ? "deleted" : version.Value.Text)
+            .ToListAsync(Ending);
 
         Assert.Equal(["deleted", "2", "1"], history);
         Assert.Equal("1", (await _texts.GetAsOfAsync("past", first, Ending))?.Value.Text);
@@ -112,8 +122,17 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         }
 
         Assert.Equal(Enumerable.Range(0, Count).Select(i => $"scan/{i:D4}"), keys);
-        Assert.Equal("scan/9999", (await _texts.ScanAsync(KeyRange.Prefix("scan/").Reversed()).FirstAsync(Ending)).Key.ToString());
-        Assert.Equal(["scan/0010", "scan/0011"], await _texts.ScanAsync(KeyRange.Between("scan/0010", "scan/0012")).Select(entry => entry.Key.ToString()).ToListAsync(Ending));
+        Assert.Equal(
+            "scan/9999",
+            (await _texts.ScanAsync(KeyRange.Prefix("scan/").Reversed()).FirstAsync(Ending)).Key.ToString()
+        );
+        Assert.Equal(
+            ["scan/0010", "scan/0011"],
+            await _texts
+                .ScanAsync(KeyRange.Between("scan/0010", "scan/0012"))
+                .Select(entry => entry.Key.ToString())
+                .ToListAsync(Ending)
+        );
     }
 
     [Fact]
@@ -126,7 +145,12 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         foreach (var node in fixture.Cluster.Nodes)
         {
             using var client = new GrainDbClient($"{node.Address};Timeout=60");
-            Assert.Equal("mine", (await client.Keyspace("default").In(new Session(session.Token)).GetAsync("session", Ending))?.Value.Text);
+            Assert.Equal(
+                "mine",
+                (await client.Keyspace("default").In(new Session(session.Token)).GetAsync("session", Ending))
+                    ?.Value
+                    .Text
+            );
         }
 
         Assert.NotNull(session.Token);
@@ -135,7 +159,8 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
     [Theory]
     [InlineData("")]
     [InlineData("AAAA\r\nIf-Match: *")]
-    public void A_wrong_session_token_is_refused(string token) => Assert.Throws<ArgumentException>(() => new Session(token));
+    public void A_wrong_session_token_is_refused(string token) =>
+        Assert.Throws<ArgumentException>(() => new Session(token));
 
     [Fact]
     public async Task A_media_type_cannot_bring_another_header()
@@ -151,7 +176,10 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
         await _texts.PutAsync("weak", "value", cancellationToken: Ending);
         await _texts.GetAsync("weak", Ending);
 
-        Assert.Equal("value", (await _texts.At(ReadLevel.NotOlderThan(TimeSpan.Zero)).GetAsync("weak", Ending))?.Value.Text);
+        Assert.Equal(
+            "value",
+            (await _texts.At(ReadLevel.NotOlderThan(TimeSpan.Zero)).GetAsync("weak", Ending))?.Value.Text
+        );
     }
 
     [Fact]
@@ -159,7 +187,9 @@ public sealed class KeyspaceTests(ClusterFixture fixture)
     {
         var missing = fixture.Client.Keyspace("missing");
 
-        var exception = await Assert.ThrowsAsync<GrainDbException>(() => missing.PutAsync("a", "b", cancellationToken: Ending));
+        var exception = await Assert.ThrowsAsync<GrainDbException>(() =>
+            missing.PutAsync("a", "b", cancellationToken: Ending)
+        );
 
         Assert.Equal(("keyspace_not_found", Outcome.NotApplied), (exception.Code, exception.Outcome));
         Assert.Contains("missing", exception.Detail, StringComparison.Ordinal);

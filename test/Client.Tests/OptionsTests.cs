@@ -4,13 +4,18 @@ public sealed class OptionsTests
 {
     [Theory]
     [InlineData("http://one,http://two;Key=a+b==;CA=my ca.pem;Timeout=2.5;PreferNearest=false")]
-    [InlineData(" apikey = a+b== ; ENDPOINTS = http://one, http://two ; cafile = my ca.pem ; timeout=2.5; prefernearest=False;")]
+    [InlineData(
+        " apikey = a+b== ; ENDPOINTS = http://one, http://two ; cafile = my ca.pem ; timeout=2.5; prefernearest=False;"
+    )]
     public void A_connection_string_has_all_settings(string text)
     {
         var options = GrainDbClientOptions.Parse(text);
 
         Assert.Equal(["http://one", "http://two"], options.Endpoints);
-        Assert.Equal(("a+b==", "my ca.pem", 2.5, false), (options.ApiKey, options.CaFile, options.Timeout.TotalSeconds, options.PreferNearest));
+        Assert.Equal(
+            ("a+b==", "my ca.pem", 2.5, false),
+            (options.ApiKey, options.CaFile, options.Timeout.TotalSeconds, options.PreferNearest)
+        );
     }
 
     [Theory]
@@ -24,5 +29,9 @@ public sealed class OptionsTests
     [InlineData("http://one;Key=secret;Timeout=NaN")]
     [InlineData("http://one;Key=secret;Timeout=61")]
     public void A_wrong_connection_string_is_refused_without_showing_the_key(string text) =>
-        Assert.DoesNotContain("secret", Assert.Throws<ArgumentException>(() => new GrainDbClient(text)).Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "secret",
+            Assert.Throws<ArgumentException>(() => new GrainDbClient(text)).Message,
+            StringComparison.Ordinal
+        );
 }

@@ -41,5 +41,6 @@ public sealed class SagaTests(ClusterFixture fixture)
         Assert.Equal("idempotency_mismatch", exception.Code);
     }
 
-    private Task<Saga> StartAsync(string id, int apples) => _sagas.StartAsync("sale", id, new Basket([new("apple", apples)]), ShopJson.Default.Basket, Ending);
+    private Task<Saga> StartAsync(string id, int apples) =>
+        _sagas.StartAsync("sale", id, new Basket([new("apple", apples)]), ShopJson.Default.Basket, Ending);
 }

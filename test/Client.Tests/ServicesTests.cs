@@ -20,13 +20,22 @@ public sealed class ServicesTests(ClusterFixture fixture)
     {
         await using var services = Provide("other");
 
-        Assert.Contains("ConnectionStrings:other", Assert.Throws<InvalidOperationException>(services.GetRequiredService<GrainDbClient>).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "ConnectionStrings:other",
+            Assert.Throws<InvalidOperationException>(services.GetRequiredService<GrainDbClient>).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private ServiceProvider Provide(string connectionName)
     {
         var endpoints = string.Join(", ", fixture.Cluster.Nodes.Select(node => node.Address));
-        var configuration = new ConfigurationBuilder().AddInMemoryCollection([new("ConnectionStrings:graindb", $"{endpoints};Timeout=60")]).Build();
-        return new ServiceCollection().AddSingleton<IConfiguration>(configuration).AddGrainDbClient(connectionName).BuildServiceProvider();
+        var configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection([new("ConnectionStrings:graindb", $"{endpoints};Timeout=60")])
+            .Build();
+        return new ServiceCollection()
+            .AddSingleton<IConfiguration>(configuration)
+            .AddGrainDbClient(connectionName)
+            .BuildServiceProvider();
     }
 }

@@ -4,7 +4,9 @@ using System.Diagnostics.Metrics;
 
 namespace GrainDb.Client.Tests;
 
-/// <summary>Begins a trace and collects what the client reports within it. Tests that run beside it have other traces.</summary>
+/// <summary>
+/// Begins a trace and collects what the client reports within it. Tests that run beside it have other traces.
+/// </summary>
 internal sealed class Telemetry : IDisposable
 {
     private readonly ActivityListener _spans;
@@ -15,7 +17,8 @@ internal sealed class Telemetry : IDisposable
         _spans = new()
         {
             ShouldListenTo = source => source.Name == GrainDbClient.TelemetryName,
-            Sample = (ref _) => IsInTrace(Activity.Current) ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            Sample = (ref _) =>
+                IsInTrace(Activity.Current) ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
             ActivityStopped = span =>
             {
                 if (IsInTrace(span))
@@ -33,7 +36,8 @@ internal sealed class Telemetry : IDisposable
         _meters.Start();
     }
 
-    public Activity Caller { get; } = new Activity("caller").SetParentId(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom()).Start();
+    public Activity Caller { get; } =
+        new Activity("caller").SetParentId(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom()).Start();
 
     public ConcurrentQueue<Activity> Spans { get; } = new();
 

@@ -14,17 +14,30 @@ public sealed class TransactionTests(ClusterFixture fixture)
         const int Clients = 8;
         var runs = 0;
         var haveRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await Task.WhenAll(Enumerable.Range(0, Clients).Select(_ => _db.TransactAsync(
-            async txn =>
-            {
-                var count = await txn.GetAsync(_numbers, "txn/count", Ending);
-                if (Interlocked.Increment(ref runs) == Clients)
-                    haveRead.SetResult();
-                await haveRead.Task.WaitAsync(Hanging.Limit, Ending); // all read before the first one writes, so they must conflict
-                await txn.PutAsync(_numbers, "txn/count", (count?.Value ?? 0) + 1, cancellationToken: Ending);
-            },
-            new TransactionOptions { RetryFor = Hanging.Limit },
-            Ending)));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Clients)
+                .Select(_ =>
+                    _db.TransactAsync(
+                        async txn =>
+                        {
+                            var count = await txn.GetAsync(_numbers, "txn/count", Ending);
+                            if (Interlocked.Increment(ref runs) == Clients)
+                                haveRead.SetResult();
+                            // All read before the first one writes, so they must conflict.
+                            await haveRead.Task.WaitAsync(Hanging.Limit, Ending);
+                            await txn.PutAsync(
+                                _numbers,
+                                "txn/count",
+                                (count?.Value ?? 0) + 1,
+                                cancellationToken: Ending
+                            );
+                        },
+                        new TransactionOptions { RetryFor = Hanging.Limit },
+                        Ending
+                    )
+                )
+        );
 
         Assert.Equal(Clients, (await _numbers.GetAsync("txn/count", Ending))!.Value);
         Assert.True(runs > Clients, "the transactions met no conflict, so this proves nothing");
@@ -41,26 +54,38 @@ public sealed class TransactionTests(ClusterFixture fixture)
                 await txn.PutAsync(_orders, "txn/own/new", new("Ada", 2), TimeSpan.FromHours(1), Ending);
                 await txn.DeleteAsync(_orders, "txn/own/old", Ending);
                 Assert.Null(await _orders.GetAsync("txn/own/new", Ending));
-                return await txn.ScanAsync(_orders, KeyRange.Prefix("txn/own/")).Select(entry => entry.Value.Apples).ToListAsync(Ending);
+                return await txn.ScanAsync(_orders, KeyRange.Prefix("txn/own/"))
+                    .Select(entry => entry.Value.Apples)
+                    .ToListAsync(Ending);
             },
-            cancellationToken: Ending);
+            cancellationToken: Ending
+        );
 
         Assert.Equal([2], seen);
-        Assert.Equal(["txn/own/new"], await _orders.ScanAsync(KeyRange.Prefix("txn/own/")).Select(entry => entry.Key.ToString()).ToListAsync(Ending));
+        Assert.Equal(
+            ["txn/own/new"],
+            await _orders
+                .ScanAsync(KeyRange.Prefix("txn/own/"))
+                .Select(entry => entry.Key.ToString())
+                .ToListAsync(Ending)
+        );
     }
 
     [Fact]
     public async Task A_delegate_that_throws_writes_nothing_and_runs_once()
     {
         var runs = 0;
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _db.TransactAsync(
-            async txn =>
-            {
-                runs++;
-                await txn.PutAsync(_numbers, "txn/thrown", 1, cancellationToken: Ending);
-                throw new InvalidOperationException("sold out");
-            },
-            cancellationToken: Ending));
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _db.TransactAsync(
+                async txn =>
+                {
+                    runs++;
+                    await txn.PutAsync(_numbers, "txn/thrown", 1, cancellationToken: Ending);
+                    throw new InvalidOperationException("sold out");
+                },
+                cancellationToken: Ending
+            )
+        );
 
         Assert.Equal(1, runs);
         Assert.Null(await _numbers.GetAsync("txn/thrown", Ending));
@@ -78,7 +103,8 @@ public sealed class TransactionTests(ClusterFixture fixture)
                 return await txn.GetAsync(_numbers, "txn/snapshot", Ending);
             },
             new TransactionOptions { IsReadOnly = true },
-            Ending);
+            Ending
+        );
 
         Assert.Equal(1, seen!.Value);
     }
@@ -88,13 +114,14 @@ public sealed class TransactionTests(ClusterFixture fixture)
     {
         await _numbers.PutAsync("one/stock", 5, cancellationToken: Ending);
         var session = new Session();
-        TransactionRequest Take(string order, int apples) => new TransactionRequest { Session = session, Isolation = Isolation.Serializable }
-            .CheckExists(_orders, order, exists: false)
-            .CheckAtLeast(_numbers, "one/stock", apples)
-            .Read(_numbers, "one/stock")
-            .Read(_orders, order)
-            .Put(_orders, order, new("Ada", apples))
-            .Increment(_numbers, "one/stock", -apples);
+        TransactionRequest Take(string order, int apples) =>
+            new TransactionRequest { Session = session, Isolation = Isolation.Serializable }
+                .CheckExists(_orders, order, exists: false)
+                .CheckAtLeast(_numbers, "one/stock", apples)
+                .Read(_numbers, "one/stock")
+                .Read(_orders, order)
+                .Put(_orders, order, new("Ada", apples))
+                .Increment(_numbers, "one/stock", -apples);
 
         var first = await _db.TransactAsync(Take("one/1", 3), Ending);
         var second = await _db.TransactAsync(Take("one/2", 3), Ending);
@@ -114,7 +141,11 @@ public sealed class TransactionTests(ClusterFixture fixture)
     [Fact]
     public async Task A_request_with_a_key_of_its_own_takes_effect_once()
     {
-        var request = new TransactionRequest { IdempotencyKey = Guid.NewGuid().ToString() }.Increment(_numbers, "one/once", 7);
+        var request = new TransactionRequest { IdempotencyKey = Guid.NewGuid().ToString() }.Increment(
+            _numbers,
+            "one/once",
+            7
+        );
 
         var first = await _db.TransactAsync(request, Ending);
         var second = await _db.TransactAsync(request, Ending);
@@ -129,7 +160,10 @@ public sealed class TransactionTests(ClusterFixture fixture)
         var (one, interactive) = (new Session(), new Session());
 
         await _db.TransactAsync(new TransactionRequest().Put(_numbers.In(one), "session/1", 1), Ending);
-        await _db.TransactAsync(txn => txn.PutAsync(_numbers.In(interactive), "session/2", 1), cancellationToken: Ending);
+        await _db.TransactAsync(
+            txn => txn.PutAsync(_numbers.In(interactive), "session/2", 1),
+            cancellationToken: Ending
+        );
 
         Assert.NotNull(one.Token);
         Assert.NotNull(interactive.Token);
@@ -140,7 +174,10 @@ public sealed class TransactionTests(ClusterFixture fixture)
     {
         await _numbers.PutAsync("one/expiry", 1, TimeSpan.FromHours(1), Ending);
 
-        var result = await _db.TransactAsync(new TransactionRequest().CheckAtMost(_numbers, "one/expiry", 1).Read(_numbers, "one/expiry"), Ending);
+        var result = await _db.TransactAsync(
+            new TransactionRequest().CheckAtMost(_numbers, "one/expiry", 1).Read(_numbers, "one/expiry"),
+            Ending
+        );
 
         Assert.NotNull(result.Get(_numbers, "one/expiry")!.ExpiresAt);
     }

@@ -5,21 +5,31 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
 
-/// <summary>What the client does after each kind of failure, with servers that follow a script and time that passes only in pauses.</summary>
+/// <summary>
+/// What the client does after each kind of failure, with servers that follow a script and time that passes only in
+/// pauses.
+/// </summary>
 public sealed class TransportTests : IDisposable
 {
     private readonly FakeTimeProvider _time = new();
     private readonly Script _script = new();
     private readonly GrainDbClient _client;
 
-    public TransportTests() => _client = new(new Transport(new GrainDbClientOptions { Endpoints = ["http://one", "http://two"], PreferNearest = false }, _script, _time)
-    {
-        PauseAsync = (pause, _) =>
-        {
-            _time.Advance(pause);
-            return Task.CompletedTask;
-        },
-    });
+    public TransportTests() =>
+        _client = new(
+            new Transport(
+                new GrainDbClientOptions { Endpoints = ["http://one", "http://two"], PreferNearest = false },
+                _script,
+                _time
+            )
+            {
+                PauseAsync = (pause, _) =>
+                {
+                    _time.Advance(pause);
+                    return Task.CompletedTask;
+                },
+            }
+        );
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
@@ -95,11 +105,13 @@ public sealed class TransportTests : IDisposable
     [Fact]
     public async Task After_a_pause_that_lasts_too_long_nothing_is_sent()
     {
-        _script.Then(Break).Then(() =>
-        {
-            _time.Advance(TimeSpan.FromSeconds(10)); // the machine stands still
-            return Unavailable();
-        });
+        _script
+            .Then(Break)
+            .Then(() =>
+            {
+                _time.Advance(TimeSpan.FromSeconds(10)); // the machine stands still
+                return Unavailable();
+            });
 
         Assert.Equal(("unavailable", Outcome.Unknown), await FailAsync(PutAsync));
         Assert.Equal(2, _script.Seen.Count);
@@ -110,13 +122,19 @@ public sealed class TransportTests : IDisposable
     {
         _script.Always(() => throw new HttpRequestException(HttpRequestError.ConnectionError));
 
-        Assert.Equal(("no_answer", Outcome.NotApplied), await FailAsync(async () => await _client.Keyspace("default").WatchAsync(cancellationToken: Ending).FirstAsync(Ending)));
+        Assert.Equal(
+            ("no_answer", Outcome.NotApplied),
+            await FailAsync(async () =>
+                await _client.Keyspace("default").WatchAsync(cancellationToken: Ending).FirstAsync(Ending)
+            )
+        );
     }
 
     [Fact]
     public async Task A_write_that_never_reached_a_server_is_certainly_not_applied()
     {
-        _script.Then(() => throw new TaskCanceledException("", new TimeoutException())) // as after a ConnectTimeout
+        _script
+            .Then(() => throw new TaskCanceledException("", new TimeoutException())) // as after a ConnectTimeout
             .Always(() => throw new HttpRequestException(HttpRequestError.ConnectionError));
 
         Assert.Equal(("no_answer", Outcome.NotApplied), await FailAsync(PutAsync));
@@ -135,29 +153,41 @@ public sealed class TransportTests : IDisposable
     {
         _script.Always(Break);
 
-        Assert.Equal(("no_answer", Outcome.NotApplied), await FailAsync(() => _client.Keyspace("default").GetAsync("key", Ending)));
+        Assert.Equal(
+            ("no_answer", Outcome.NotApplied),
+            await FailAsync(() => _client.Keyspace("default").GetAsync("key", Ending))
+        );
     }
 
     [Fact]
     public async Task A_server_that_hangs_leaves_half_of_the_time_to_the_next()
     {
-        _script.Then(() =>
-        {
-            _time.Advance(TimeSpan.FromSeconds(6));
-            return null;
-        }).Then(Store);
+        _script
+            .Then(() =>
+            {
+                _time.Advance(TimeSpan.FromSeconds(6));
+                return null;
+            })
+            .Then(Store);
 
         await PutAsync();
 
-        Assert.Equal([("one", "5000ms"), ("two", "2000ms")], _script.Seen.Select(request => (request.Host, request.Timeout)));
+        Assert.Equal(
+            [("one", "5000ms"), ("two", "2000ms")],
+            _script.Seen.Select(request => (request.Host, request.Timeout))
+        );
     }
 
     [Fact]
     public async Task A_conflict_at_the_commit_runs_the_delegate_again_and_a_lost_answer_does_not()
     {
         var runs = 0;
-        _script.Then(Begin).Then(() => Problem(HttpStatusCode.Conflict, "txn_conflict", "notApplied", isRetryable: true))
-            .Then(Begin).Then(Break).Then(() => new HttpResponseMessage { Content = new StringContent("{}") });
+        _script
+            .Then(Begin)
+            .Then(() => Problem(HttpStatusCode.Conflict, "txn_conflict", "notApplied", isRetryable: true))
+            .Then(Begin)
+            .Then(Break)
+            .Then(() => new HttpResponseMessage { Content = new StringContent("{}") });
 
         await _client.TransactAsync(
             _ =>
@@ -165,7 +195,8 @@ public sealed class TransportTests : IDisposable
                 runs++;
                 return Task.CompletedTask;
             },
-            cancellationToken: Ending);
+            cancellationToken: Ending
+        );
 
         Assert.Equal(2, runs);
         Assert.Equal(_script.Seen[3].IdempotencyKey, _script.Seen[4].IdempotencyKey);
@@ -174,7 +205,9 @@ public sealed class TransportTests : IDisposable
     [Fact]
     public async Task An_answer_of_a_proxy_is_told_from_one_of_the_database()
     {
-        _script.Always(() => new HttpResponseMessage(HttpStatusCode.BadGateway) { Content = new StringContent("<html>") });
+        _script.Always(() =>
+            new HttpResponseMessage(HttpStatusCode.BadGateway) { Content = new StringContent("<html>") }
+        );
 
         Assert.Equal(("http_502", Outcome.Unknown), await FailAsync(PutAsync));
     }
@@ -183,7 +216,11 @@ public sealed class TransportTests : IDisposable
 
     private static HttpResponseMessage Store() => new(HttpStatusCode.Created) { Headers = { { "ETag", "\"v1\"" } } };
 
-    private static HttpResponseMessage Begin() => new(HttpStatusCode.Created) { Content = new StringContent("""{"id":"1","readTimestamp":"2","expiresAt":"3"}""") };
+    private static HttpResponseMessage Begin() =>
+        new(HttpStatusCode.Created)
+        {
+            Content = new StringContent("""{"id":"1","readTimestamp":"2","expiresAt":"3"}"""),
+        };
 
     private static HttpResponseMessage Unavailable()
     {
@@ -192,11 +229,16 @@ public sealed class TransportTests : IDisposable
         return response;
     }
 
-    private static HttpResponseMessage Problem(HttpStatusCode status, string code, string outcome, bool isRetryable) => new(status)
-    {
-        Content = new StringContent(
-            $$"""{"code":"{{code}}","outcome":"{{outcome}}","detail":"It failed.","retryable":{{(isRetryable ? "true" : "false")}}}""", Encoding.UTF8, "application/problem+json"),
-    };
+    private static HttpResponseMessage Problem(HttpStatusCode status, string code, string outcome, bool isRetryable) =>
+        new(status)
+        {
+            Content = new StringContent(
+                $$"""{"code":"{{code}}","outcome":"{{outcome}}","detail":"It failed.","retryable":"""
+                    + $$"""{{(isRetryable ? "true" : "false")}}}""",
+                Encoding.UTF8,
+                "application/problem+json"
+            ),
+        };
 
     private static async Task<(string Code, Outcome Outcome)> FailAsync(Func<Task> call)
     {
@@ -222,7 +264,10 @@ public sealed class TransportTests : IDisposable
 
         public void Always(Func<HttpResponseMessage?> answer) => _last = answer;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             string? Header(string name) => request.Headers.TryGetValues(name, out var values) ? values.Single() : null;
             var body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);

@@ -31,7 +31,11 @@ public sealed class WatchTests(ClusterFixture fixture)
         var from = await _texts.PutAsync("all/1", "1", cancellationToken: Ending);
         await _texts.PutAsync("all/2", "2", cancellationToken: Ending);
 
-        Assert.True(await _texts.WatchAsync(from: from, cancellationToken: Ending).AnyAsync(change => change.Key == "all/2", Ending));
+        Assert.True(
+            await _texts
+                .WatchAsync(from: from, cancellationToken: Ending)
+                .AnyAsync(change => change.Key == "all/2", Ending)
+        );
     }
 
     [Fact]
@@ -42,18 +46,24 @@ public sealed class WatchTests(ClusterFixture fixture)
         await _texts.PutAsync("types/1", "no order", cancellationToken: Ending);
         await orders.PutAsync("types/2", new Order("Ada", 2), cancellationToken: Ending);
 
-        var wrong = await Assert.ThrowsAsync<ValueFormatException>(async () => await orders.WatchAsync("types/", before, Ending).FirstAsync(Ending));
+        var wrong = await Assert.ThrowsAsync<ValueFormatException>(async () =>
+            await orders.WatchAsync("types/", before, Ending).FirstAsync(Ending)
+        );
         var next = await orders.WatchAsync("types/", wrong.Cursor, Ending).FirstAsync(Ending);
 
         Assert.Equal(new Key("types/1"), wrong.Key);
         Assert.Equal("Ada", next.Value!.Customer);
-        await Assert.ThrowsAsync<ValueFormatException>(async () => await orders.ScanAsync(KeyRange.Prefix("types/")).FirstAsync(Ending));
+        await Assert.ThrowsAsync<ValueFormatException>(async () =>
+            await orders.ScanAsync(KeyRange.Prefix("types/")).FirstAsync(Ending)
+        );
     }
 
     [Fact]
     public async Task A_watch_that_the_database_refuses_ends()
     {
-        var exception = await Assert.ThrowsAsync<GrainDbException>(async () => await _texts.WatchAsync(from: "nonsense", cancellationToken: Ending).FirstAsync(Ending));
+        var exception = await Assert.ThrowsAsync<GrainDbException>(async () =>
+            await _texts.WatchAsync(from: "nonsense", cancellationToken: Ending).FirstAsync(Ending)
+        );
 
         Assert.Equal("invalid_request", exception.Code);
     }

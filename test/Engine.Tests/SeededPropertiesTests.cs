@@ -10,7 +10,10 @@ public sealed class SeededPropertiesTests
     [Fact]
     public async Task All_cases_follow_from_the_seed_on_any_thread()
     {
-        Assert.SkipWhen(SeededPropertiesAttribute.Seed is null || Check.Seed is not null, "The cases are random, or one is replayed.");
+        Assert.SkipWhen(
+            SeededPropertiesAttribute.Seed is null || Check.Seed is not null,
+            "The cases are random, or one is replayed."
+        );
         var generator = new PCG(stream: 1, SeededPropertiesAttribute.Seed!.Value);
         var drawn = new List<long>();
 
@@ -22,8 +25,12 @@ public sealed class SeededPropertiesTests
                 await Task.Yield();
                 drawn.Add(value);
             },
-            iter: Cases);
+            iter: Cases
+        );
 
-        Assert.Equal(Enumerable.Range(0, 2 * Cases).Select(_ => Gen.Long.Generate(generator, null, out var _)).ToList(), drawn);
+        Assert.Equal(
+            Enumerable.Range(0, 2 * Cases).Select(_ => Gen.Long.Generate(generator, null, out var _)).ToList(),
+            drawn
+        );
     }
 }

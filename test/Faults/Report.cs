@@ -2,7 +2,9 @@ using Xunit;
 
 namespace GrainDb.Faults;
 
-/// <summary>What a scenario measured, for the one who runs it: on the console, and with the result of the test.</summary>
+/// <summary>
+/// What a scenario measured, for the one who runs it: on the console, and with the result of the test.
+/// </summary>
 internal static class Report
 {
     public static void Say(string line)

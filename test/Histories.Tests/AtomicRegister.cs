@@ -3,8 +3,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Histories.Tests;
 
 /// <summary>
-/// Histories of a register that is atomic by construction: every operation takes effect at one point between call and answer, or, when
-/// its outcome is unknown, at one point after its call or never. Points are drawn first, the clients see them from outside.
+/// Histories of a register that is atomic by construction: every operation takes effect at one point between call and
+/// answer, or, when its outcome is unknown, at one point after its call or never. Points are drawn first, the clients
+/// see them from outside.
 /// </summary>
 internal sealed class AtomicRegister(int seed, int clients, int operations, double unknown)
 {
@@ -28,34 +29,66 @@ internal sealed class AtomicRegister(int seed, int clients, int operations, doub
             var invoked = free[client] + _random.Next(5);
             var returned = invoked + 1 + _random.Next(LongestDelay);
             free[client] = returned + 1;
-            var operation = new Operation { Client = $"c{client}", Key = "k", Kind = Kind(), Value = $"v{number}", Invoked = invoked, Returned = returned };
+            var operation = new Operation
+            {
+                Client = $"c{client}",
+                Key = "k",
+                Kind = Kind(),
+                Value = $"v{number}",
+                Invoked = invoked,
+                Returned = returned,
+            };
             if (operation.Kind != OperationKind.Put)
                 operation = operation with { Value = null };
             var isUnknown = operation.Kind != OperationKind.Read && _random.NextDouble() < unknown;
-            var point = isUnknown ? invoked + _random.Next(10 * LongestDelay) : invoked + _random.Next((int)(returned - invoked) + 1);
-            planned.Add((isUnknown ? operation with { Returned = long.MaxValue } : operation, point, !isUnknown || _random.Next(2) == 0));
+            var point = isUnknown
+                ? invoked + _random.Next(10 * LongestDelay)
+                : invoked + _random.Next((int)(returned - invoked) + 1);
+            planned.Add(
+                (
+                    isUnknown ? operation with { Returned = long.MaxValue } : operation,
+                    point,
+                    !isUnknown || _random.Next(2) == 0
+                )
+            );
         }
 
         var done = new List<Operation>();
-        foreach (var (operation, _, happens) in planned.OrderBy(plan => plan.Point).ThenBy(plan => plan.Operation.Invoked).ToList())
+        foreach (
+            var (operation, _, happens) in planned
+                .OrderBy(plan => plan.Point)
+                .ThenBy(plan => plan.Operation.Invoked)
+                .ToList()
+        )
             done.Add(happens ? Happen(operation) : operation with { Condition = Condition(operation.Kind) });
-        return [.. done.OrderBy(operation => operation.Invoked).Select((operation, number) => operation with { Number = number })];
+        return
+        [
+            .. done.OrderBy(operation => operation.Invoked)
+                .Select((operation, number) => operation with { Number = number }),
+        ];
     }
 
-    private OperationKind Kind() => _random.Next(10) switch
-    {
-        < 4 => OperationKind.Read,
-        < 9 => OperationKind.Put,
-        _ => OperationKind.Delete,
-    };
+    private OperationKind Kind() =>
+        _random.Next(10) switch
+        {
+            < 4 => OperationKind.Read,
+            < 9 => OperationKind.Put,
+            _ => OperationKind.Delete,
+        };
 
-    private WriteCondition Condition(OperationKind kind) => kind == OperationKind.Read ? default : _random.Next(6) switch
-    {
-        0 => new(ConditionKind.Exists, default),
-        1 => new(ConditionKind.NotExists, default),
-        2 or 3 when _versions.Count > 0 => new(ConditionKind.VersionEquals, _versions[Math.Max(0, _versions.Count - 1 - _random.Next(2))].Version),
-        _ => default,
-    };
+    private WriteCondition Condition(OperationKind kind) =>
+        kind == OperationKind.Read
+            ? default
+            : _random.Next(6) switch
+            {
+                0 => new(ConditionKind.Exists, default),
+                1 => new(ConditionKind.NotExists, default),
+                2 or 3 when _versions.Count > 0 => new(
+                    ConditionKind.VersionEquals,
+                    _versions[Math.Max(0, _versions.Count - 1 - _random.Next(2))].Version
+                ),
+                _ => default,
+            };
 
     private Operation Happen(Operation operation)
     {
@@ -72,7 +105,13 @@ internal sealed class AtomicRegister(int seed, int clients, int operations, doub
             _ => true,
         };
         if (!holds)
-            return isUnknown ? operation : operation with { Outcome = OperationOutcome.Mismatch, Seen = before with { Value = null } };
+            return isUnknown
+                ? operation
+                : operation with
+                {
+                    Outcome = OperationOutcome.Mismatch,
+                    Seen = before with { Value = null },
+                };
         var version = new Timestamp(_clock += 1 + (ulong)_random.Next(3));
         if (operation.Kind == OperationKind.Put || !before.IsAbsent)
         {
@@ -80,6 +119,13 @@ internal sealed class AtomicRegister(int seed, int clients, int operations, doub
             _state = operation.Kind == OperationKind.Put ? new(operation.Value, version) : SeenState.Absent;
         }
 
-        return isUnknown ? operation : operation with { Outcome = OperationOutcome.Ok, Version = version, Existed = !before.IsAbsent };
+        return isUnknown
+            ? operation
+            : operation with
+            {
+                Outcome = OperationOutcome.Ok,
+                Version = version,
+                Existed = !before.IsAbsent,
+            };
     }
 }

@@ -39,13 +39,29 @@ public sealed class PlantedViolationTests
     }
 
     [Fact]
-    public void A_tombstone_that_nobody_asked_for_is_found() => Found("honest outcomes", Holds((1, null)), New(OperationKind.Delete, 0, 1) with { Outcome = OperationOutcome.NotApplied });
+    public void A_tombstone_that_nobody_asked_for_is_found() =>
+        Found(
+            "honest outcomes",
+            Holds((1, null)),
+            New(OperationKind.Delete, 0, 1) with
+            {
+                Outcome = OperationOutcome.NotApplied,
+            }
+        );
 
     [Fact]
     public void A_commit_below_a_snapshot_that_was_served_is_found()
     {
         Put("a", version: 10, 0, 1);
-        _operations.Add(New(OperationKind.Read, 2, 3) with { Outcome = OperationOutcome.Ok, IsStaleRead = true, ReadAt = new(20), Seen = new("a", new(10)) });
+        _operations.Add(
+            New(OperationKind.Read, 2, 3) with
+            {
+                Outcome = OperationOutcome.Ok,
+                IsStaleRead = true,
+                ReadAt = new(20),
+                Seen = new("a", new(10)),
+            }
+        );
         Put("b", version: 15, 4, 5);
         Found("snapshots", Holds((10, "a"), (15, "b")));
     }
@@ -66,13 +82,15 @@ public sealed class PlantedViolationTests
     {
         Put("a", version: 1, 0, 1);
         Put("b", version: 2, 2, 3);
-        _operations.Add(New(OperationKind.Put, 4, 5) with
-        {
-            Value = "c",
-            Condition = new(ConditionKind.VersionEquals, new(2)),
-            Outcome = OperationOutcome.Mismatch,
-            Seen = new(null, new(1)),
-        });
+        _operations.Add(
+            New(OperationKind.Put, 4, 5) with
+            {
+                Value = "c",
+                Condition = new(ConditionKind.VersionEquals, new(2)),
+                Outcome = OperationOutcome.Mismatch,
+                Seen = new(null, new(1)),
+            }
+        );
         Assert.Equal("linearizability", LinearizabilityChecker.CheckKey(_operations)?.Promise);
     }
 
@@ -97,17 +115,41 @@ public sealed class PlantedViolationTests
     }
 
     private void Put(string value, ulong version, long invoked, long returned) =>
-        _operations.Add(New(OperationKind.Put, invoked, returned) with { Value = value, Outcome = OperationOutcome.Ok, Version = new(version) });
+        _operations.Add(
+            New(OperationKind.Put, invoked, returned) with
+            {
+                Value = value,
+                Outcome = OperationOutcome.Ok,
+                Version = new(version),
+            }
+        );
 
     private void Read(string value, ulong version, long invoked, long returned) =>
-        _operations.Add(New(OperationKind.Read, invoked, returned) with { Outcome = OperationOutcome.Ok, Seen = new(value, new(version)) });
+        _operations.Add(
+            New(OperationKind.Read, invoked, returned) with
+            {
+                Outcome = OperationOutcome.Ok,
+                Seen = new(value, new(version)),
+            }
+        );
 
     private Operation New(OperationKind kind, long invoked, long returned) =>
-        new() { Number = _operations.Count, Client = "c", Key = "k", Kind = kind, Invoked = invoked, Returned = returned };
+        new()
+        {
+            Number = _operations.Count,
+            Client = "c",
+            Key = "k",
+            Kind = kind,
+            Invoked = invoked,
+            Returned = returned,
+        };
 
-    private static Dictionary<string, IReadOnlyList<KeyVersion>> Holds(params (ulong Version, string? Value)[] versions) =>
-        new() { ["k"] = [.. versions.Select(version => new KeyVersion(new(version.Version), version.Value))] };
+    private static Dictionary<string, IReadOnlyList<KeyVersion>> Holds(
+        params (ulong Version, string? Value)[] versions
+    ) => new() { ["k"] = [.. versions.Select(version => new KeyVersion(new(version.Version), version.Value))] };
 
     private void Found(string promise, Dictionary<string, IReadOnlyList<KeyVersion>> held, params Operation[] more) =>
-        Assert.Contains(VersionsChecker.Check([.. _operations, .. more], held), violation => violation.Promise == promise);
+        Assert.Contains(VersionsChecker.Check([.. _operations, .. more], held), violation =>
+            violation.Promise == promise
+        );
 }

@@ -6,7 +6,9 @@ public sealed class History
     private readonly Lock _gate = new();
     private readonly List<Operation> _operations = [];
 
-    /// <summary>Notes a call, before it is sent: whatever happens to the client, the operation may have an effect from now on.</summary>
+    /// <summary>
+    /// Notes a call, before it is sent: whatever happens to the client, the operation may have an effect from now on.
+    /// </summary>
     /// <returns>The operation with its number.</returns>
     public Operation Invoke(Operation operation)
     {
@@ -28,7 +30,8 @@ public sealed class History
         {
             if (_operations[operation.Number].Outcome != OperationOutcome.Unknown)
                 throw new InvalidOperationException($"answered twice: {operation}");
-            _operations[operation.Number] = operation.Outcome == OperationOutcome.Unknown ? operation with { Returned = long.MaxValue } : operation;
+            _operations[operation.Number] =
+                operation.Outcome == OperationOutcome.Unknown ? operation with { Returned = long.MaxValue } : operation;
         }
     }
 

@@ -9,5 +9,6 @@ public sealed class FatalErrors : IFatalErrorHandler
 
     public bool IsUnexpected(Exception exception) => true;
 
-    public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) => _ended.TrySetResult();
+    public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) =>
+        _ended.TrySetResult();
 }

@@ -17,13 +17,18 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     {
         RequestContext.Set("tenant", "ada");
 
-        Assert.Equal((11, true, "ada"), await silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("counter").IncrementWithConflictAsync("default"));
+        Assert.Equal(
+            (11, true, "ada"),
+            await silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("counter").IncrementWithConflictAsync("default")
+        );
     }
 
     [Fact]
     public async Task A_failure_reaches_the_caller_of_the_grain_with_its_outcome()
     {
-        var failure = await FailureOfAsync(() => silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("lost").IncrementWithConflictAsync("missing"));
+        var failure = await FailureOfAsync(() =>
+            silo.Get<IGrainFactory>().GetGrain<ICounterGrain>("lost").IncrementWithConflictAsync("missing")
+        );
 
         Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), (failure.Code, failure.Outcome));
     }
@@ -48,14 +53,17 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     {
         await _numbers.PutAsync("thrown", 1, cancellationToken: Token);
 
-        await Assert.ThrowsAsync<FormatException>(() => silo.Db.TransactAsync(
-            async transaction =>
-            {
-                await transaction.DeleteAsync(_numbers, "thrown");
-                Assert.Null(await transaction.GetAsync(_numbers, "thrown"));
-                throw new FormatException();
-            },
-            cancellationToken: Token));
+        await Assert.ThrowsAsync<FormatException>(() =>
+            silo.Db.TransactAsync(
+                async transaction =>
+                {
+                    await transaction.DeleteAsync(_numbers, "thrown");
+                    Assert.Null(await transaction.GetAsync(_numbers, "thrown"));
+                    throw new FormatException();
+                },
+                cancellationToken: Token
+            )
+        );
 
         Assert.NotNull(await _numbers.GetAsync("thrown", Token));
     }
@@ -64,7 +72,10 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     public async Task All_pages_of_a_scan_show_one_snapshot()
     {
         var blobs = silo.Db.Keyspace("default");
-        var keys = Enumerable.Range(0, 2 + (KeyLimits.MaxScanPageBytes / KeyLimits.DefaultMaxValueBytes)).Select(number => $"pages/é{number}").ToList();
+        var keys = Enumerable
+            .Range(0, 2 + (KeyLimits.MaxScanPageBytes / KeyLimits.DefaultMaxValueBytes))
+            .Select(number => $"pages/é{number}")
+            .ToList();
         foreach (var key in keys.Append("pages0"))
             await blobs.PutAsync(key, new byte[KeyLimits.DefaultMaxValueBytes], cancellationToken: Token);
 
@@ -76,7 +87,10 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         }
 
         Assert.Equal(keys, found);
-        var later = await silo.Db.TransactAsync(async transaction => await transaction.ScanAsync(blobs, "pages/").ToListAsync(Token), cancellationToken: Token);
+        var later = await silo.Db.TransactAsync(
+            async transaction => await transaction.ScanAsync(blobs, "pages/").ToListAsync(Token),
+            cancellationToken: Token
+        );
         Assert.Equal(keys[..^1], later.Select(entry => entry.Key));
     }
 
@@ -85,12 +99,36 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     {
         var tooLarge = new byte[KeyLimits.DefaultMaxValueBytes + 1];
 
-        Assert.Equal(ErrorCode.InvalidKey, (await FailureOfAsync(() => _numbers.TryAddAsync("", 1, cancellationToken: Token))).Code);
-        Assert.Equal(ErrorCode.ValueTooLarge, (await FailureOfAsync(() => silo.Db.Keyspace("default").PutAsync("k", tooLarge, cancellationToken: Token))).Code);
-        Assert.Equal(ErrorCode.Forbidden, (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("system.mine", Token))).Code);
-        Assert.Equal(ErrorCode.Forbidden, (await FailureOfAsync(
-            () => silo.Db.TransactAsync(transaction => transaction.DeleteAsync(silo.Db.Keyspace("system.meta"), "k"), cancellationToken: Token))).Code);
-        await Assert.ThrowsAnyAsync<ArgumentException>(() => _numbers.PutAsync("half \ud83d", 1, cancellationToken: Token));
+        Assert.Equal(
+            ErrorCode.InvalidKey,
+            (await FailureOfAsync(() => _numbers.TryAddAsync("", 1, cancellationToken: Token))).Code
+        );
+        Assert.Equal(
+            ErrorCode.ValueTooLarge,
+            (
+                await FailureOfAsync(() =>
+                    silo.Db.Keyspace("default").PutAsync("k", tooLarge, cancellationToken: Token)
+                )
+            ).Code
+        );
+        Assert.Equal(
+            ErrorCode.Forbidden,
+            (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("system.mine", Token))).Code
+        );
+        Assert.Equal(
+            ErrorCode.Forbidden,
+            (
+                await FailureOfAsync(() =>
+                    silo.Db.TransactAsync(
+                        transaction => transaction.DeleteAsync(silo.Db.Keyspace("system.meta"), "k"),
+                        cancellationToken: Token
+                    )
+                )
+            ).Code
+        );
+        await Assert.ThrowsAnyAsync<ArgumentException>(() =>
+            _numbers.PutAsync("half \ud83d", 1, cancellationToken: Token)
+        );
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => _numbers.PutAsync("k", 1, TimeSpan.Zero, Token));
     }
 
@@ -102,14 +140,23 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
 
         await silo.Db.CreateKeyspaceAsync("orders", Token);
 
-        Assert.Equal(ErrorCode.KeyspaceExists, (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("cache", Token))).Code);
+        Assert.Equal(
+            ErrorCode.KeyspaceExists,
+            (await FailureOfAsync(() => silo.Db.CreateKeyspaceAsync("cache", Token))).Code
+        );
     }
 
     [Fact]
     public async Task Http_serves_the_same_data_but_only_under_a_loopback_name()
     {
-        var version = await silo.Db.Keyspace<Order>("default").PutAsync("order", new Order("Ada"), TimeSpan.FromDays(1), Token);
-        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}"), Timeout = Hanging.Limit };
+        var version = await silo
+            .Db.Keyspace<Order>("default")
+            .PutAsync("order", new Order("Ada"), TimeSpan.FromDays(1), Token);
+        using var http = new HttpClient
+        {
+            BaseAddress = new Uri($"http://127.0.0.1:{silo.HttpPort}"),
+            Timeout = Hanging.Limit,
+        };
         http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
 
         using var answer = await http.GetAsync("/v1/kv/default/order", Token);
@@ -122,7 +169,8 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         Assert.Equal(HttpStatusCode.BadRequest, refused.StatusCode);
     }
 
-    private static async Task<Failure> FailureOfAsync(Func<Task> call) => (await Assert.ThrowsAsync<GrainDbException>(call)).Failure;
+    private static async Task<Failure> FailureOfAsync(Func<Task> call) =>
+        (await Assert.ThrowsAsync<GrainDbException>(call)).Failure;
 
     private sealed record Order(string Customer);
 }

@@ -14,7 +14,13 @@ public sealed class LossTests
     public async Task A_silo_that_is_declared_dead_reports_it_and_ends()
     {
         var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var silo = new UserSilo { Configure = options => (options.Bootstrap, options.OnLost) = (["a", "b", "c"], reason => Task.FromResult(lost.TrySetResult(reason))) };
+        await using var silo = new UserSilo
+        {
+            Configure = options =>
+                (options.Bootstrap, options.OnLost) = (["a", "b", "c"], reason =>
+                    Task.FromResult(lost.TrySetResult(reason))
+                ),
+        };
         await silo.InitializeAsync();
 
         await silo.Get<IClusterMembershipService>().TryKill(silo.Get<ILocalSiloDetails>().SiloAddress);
@@ -50,10 +56,12 @@ public sealed class LossTests
     [Fact]
     public async Task The_process_ends_although_the_report_hangs()
     {
-        await Task.Run(() => Report(TimeSpan.Zero, _ => new TaskCompletionSource().Task).OnFatalException(), Token).WaitAsync(Hanging.Limit, Token);
+        await Task.Run(() => Report(TimeSpan.Zero, _ => new TaskCompletionSource().Task).OnFatalException(), Token)
+            .WaitAsync(Hanging.Limit, Token);
 
         Assert.True(_process.Ended.IsCompleted);
     }
 
-    private LossReport Report(TimeSpan limit, Func<string, Task> onLost) => new(_process, onLost, limit, NullLogger<LossReport>.Instance);
+    private LossReport Report(TimeSpan limit, Func<string, Task> onLost) =>
+        new(_process, onLost, limit, NullLogger<LossReport>.Instance);
 }

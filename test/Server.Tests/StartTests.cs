@@ -20,9 +20,20 @@ public sealed class StartTests
     [InlineData("Timeout=10", "Timeout is 10.00:00:00")]
     public void A_wrong_setting_is_named_with_its_value(string setting, string message)
     {
-        var settings = new ConfigurationBuilder().AddCommandLine(["Node=a", "DataDirectory=data", "Bootstrap:0=a", "Bootstrap:1=b", "Bootstrap:2=c", setting]).Build();
+        var settings = new ConfigurationBuilder()
+            .AddCommandLine([
+                "Node=a",
+                "DataDirectory=data",
+                "Bootstrap:0=a",
+                "Bootstrap:1=b",
+                "Bootstrap:2=c",
+                setting,
+            ])
+            .Build();
 
-        var refusal = Assert.Throws<ArgumentException>(() => new ServiceCollection().AddOrleans(silo => silo.AddGrainDb(settings.Bind)));
+        var refusal = Assert.Throws<ArgumentException>(() =>
+            new ServiceCollection().AddOrleans(silo => silo.AddGrainDb(settings.Bind))
+        );
 
         Assert.StartsWith(message, refusal.Message, StringComparison.Ordinal);
     }
@@ -30,10 +41,16 @@ public sealed class StartTests
     [Fact]
     public async Task Without_the_other_bootstrap_nodes_the_silo_starts_and_calls_fail_without_effect()
     {
-        await using var silo = new UserSilo { Configure = options => (options.Bootstrap, options.Timeout) = (["a", "b", "c"], TimeSpan.FromMilliseconds(1)) };
+        await using var silo = new UserSilo
+        {
+            Configure = options =>
+                (options.Bootstrap, options.Timeout) = (["a", "b", "c"], TimeSpan.FromMilliseconds(1)),
+        };
         await silo.InitializeAsync();
 
-        var refusal = await Assert.ThrowsAsync<GrainDbException>(() => silo.Db.Keyspace("default").DeleteAsync("k", TestContext.Current.CancellationToken));
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
+            silo.Db.Keyspace("default").DeleteAsync("k", TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refusal.Failure.Code, refusal.Failure.Outcome));
         Assert.StartsWith("the node is not ready: ", refusal.Message, StringComparison.Ordinal);
@@ -48,6 +65,10 @@ public sealed class StartTests
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(async () => await second.InitializeAsync());
 
-        Assert.StartsWith($"node a at 127.0.0.1:{first.Port} is already running", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"node a at 127.0.0.1:{first.Port} is already running",
+            refusal.Message,
+            StringComparison.Ordinal
+        );
     }
 }

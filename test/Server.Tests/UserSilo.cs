@@ -34,19 +34,28 @@ public sealed class UserSilo : IAsyncLifetime
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
 
         // As in the environment Development.
-        builder.ConfigureContainer(new DefaultServiceProviderFactory(new ServiceProviderOptions { ValidateOnBuild = true, ValidateScopes = true }));
-        builder.UseOrleans(silo => silo
-            .UseLocalhostClustering(Port, gatewayPort: 0, new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port))
-            .ConfigureServices(services => services.AddSingleton<IFatalErrorHandler>(FatalErrors))
-            .AddGrainDb(options =>
-            {
-                (options.Node, options.DataDirectory, options.Bootstrap) = ("a", _data.Path, ["a"]);
-                (options.HttpPort, options.Timeout) = (HttpPort, TimeSpan.FromSeconds(60));
-                Configure?.Invoke(options);
-            })
-            .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
-            .Configure<ConnectionOptions>(options => options.OpenConnectionTimeout = Hanging.Limit)
-            .Configure<SiloOptions>(options => options.SiloName = "the-name-of-the-node-wins"));
+        builder.ConfigureContainer(
+            new DefaultServiceProviderFactory(
+                new ServiceProviderOptions { ValidateOnBuild = true, ValidateScopes = true }
+            )
+        );
+        builder.UseOrleans(silo =>
+            silo.UseLocalhostClustering(
+                    Port,
+                    gatewayPort: 0,
+                    new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port)
+                )
+                .ConfigureServices(services => services.AddSingleton<IFatalErrorHandler>(FatalErrors))
+                .AddGrainDb(options =>
+                {
+                    (options.Node, options.DataDirectory, options.Bootstrap) = ("a", _data.Path, ["a"]);
+                    (options.HttpPort, options.Timeout) = (HttpPort, TimeSpan.FromSeconds(60));
+                    Configure?.Invoke(options);
+                })
+                .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
+                .Configure<ConnectionOptions>(options => options.OpenConnectionTimeout = Hanging.Limit)
+                .Configure<SiloOptions>(options => options.SiloName = "the-name-of-the-node-wins")
+        );
         _host = builder.Build();
         await _host.StartAsync().WaitAsync(Hanging.Limit);
     }

@@ -8,7 +8,10 @@ public sealed class BrokenSplitTests
 {
     private const int MaxSeeds = 1000;
 
-    /// <summary>Noticed by Engine.Tests. A leader raises the threshold of the garbage only a minute after it began, and no new range here waits that long for its first leader.</summary>
+    /// <summary>
+    /// Noticed by Engine.Tests. A leader raises the threshold of the garbage only a minute after it began, and no new
+    /// range here waits that long for its first leader.
+    /// </summary>
     private static readonly string[] NotHere = [nameof(SplittingFaults.CollectMeanwhile)];
 
     [Theory]
@@ -24,7 +27,18 @@ public sealed class BrokenSplitTests
     public void An_error_is_noticed(string error, bool transactions, string script)
     {
         using var made = DeliberateErrors.Make(typeof(SplittingFaults), error);
-        var summary = Seeds.Run(1, MaxSeeds, new RunOptions { Transactions = transactions, Splits = true, Script = Enum.Parse<Script>(script) }, keepsGoing: false, _ => { });
+        var summary = Seeds.Run(
+            1,
+            MaxSeeds,
+            new RunOptions
+            {
+                Transactions = transactions,
+                Splits = true,
+                Script = Enum.Parse<Script>(script),
+            },
+            keepsGoing: false,
+            _ => { }
+        );
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
     }
@@ -32,7 +46,9 @@ public sealed class BrokenSplitTests
     [Fact]
     public void Every_error_has_a_course()
     {
-        var named = typeof(BrokenSplitTests).GetMethod(nameof(An_error_is_noticed))!.GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
+        var named = typeof(BrokenSplitTests)
+            .GetMethod(nameof(An_error_is_noticed))!
+            .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
             .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
         Assert.Equal(DeliberateErrors.NamesIn(typeof(SplittingFaults)).Except(NotHere).Order(), named.Order());
     }

@@ -10,10 +10,17 @@ public sealed class BrokenTransactionTests
     private const int MaxSeeds = 1000;
 
     /// <summary>
-    /// Noticed by Engine.Tests. Two who wait for each other do so for three seconds, then both give up: nothing is wrong with what they did. Nobody here is late by more than
-    /// the time for which the abort at the anchor is remembered, so the deadline is never what stops him. Read-only transactions of the simulator do not ask the other nodes for their clocks.
+    /// Noticed by Engine.Tests. Two who wait for each other do so for three seconds, then both give up: nothing is
+    /// wrong with what they did. Nobody here is late by more than the time for which the abort at the anchor is
+    /// remembered, so the deadline is never what stops him. Read-only transactions of the simulator do not ask the
+    /// other nodes for their clocks.
     /// </summary>
-    private static readonly string[] NotHere = [nameof(TransactionFaults.AnchorWaits), nameof(TransactionFaults.NoDeadline), nameof(CoordinatorFaults.TrustOwnClock)];
+    private static readonly string[] NotHere =
+    [
+        nameof(TransactionFaults.AnchorWaits),
+        nameof(TransactionFaults.NoDeadline),
+        nameof(CoordinatorFaults.TrustOwnClock),
+    ];
 
     [Theory]
     [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Script.None))]
@@ -36,9 +43,23 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None))]
     public void An_error_is_noticed(string error, string script)
     {
-        Assert.SkipWhen(!Effort.IsLong && error == nameof(TransactionFaults.ForgetIntentInClosed), "needs many seeds, so only in the longer form");
-        using var made = DeliberateErrors.Make(DeliberateErrors.NamesIn(typeof(TransactionFaults)).Contains(error) ? typeof(TransactionFaults) : typeof(CoordinatorFaults), error);
-        var summary = Seeds.Run(1, MaxSeeds, new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) }, keepsGoing: false, _ => { });
+        Assert.SkipWhen(
+            !Effort.IsLong && error == nameof(TransactionFaults.ForgetIntentInClosed),
+            "needs many seeds, so only in the longer form"
+        );
+        using var made = DeliberateErrors.Make(
+            DeliberateErrors.NamesIn(typeof(TransactionFaults)).Contains(error)
+                ? typeof(TransactionFaults)
+                : typeof(CoordinatorFaults),
+            error
+        );
+        var summary = Seeds.Run(
+            1,
+            MaxSeeds,
+            new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) },
+            keepsGoing: false,
+            _ => { }
+        );
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
     }
@@ -46,9 +67,13 @@ public sealed class BrokenTransactionTests
     [Fact]
     public void Every_error_has_a_course()
     {
-        var named = typeof(BrokenTransactionTests).GetMethod(nameof(An_error_is_noticed))!.GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
+        var named = typeof(BrokenTransactionTests)
+            .GetMethod(nameof(An_error_is_noticed))!
+            .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
             .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
-        var all = DeliberateErrors.NamesIn(typeof(TransactionFaults)).Concat(DeliberateErrors.NamesIn(typeof(CoordinatorFaults)));
+        var all = DeliberateErrors
+            .NamesIn(typeof(TransactionFaults))
+            .Concat(DeliberateErrors.NamesIn(typeof(CoordinatorFaults)));
         Assert.Equal(all.Except(NotHere).Order(), named.Order());
     }
 }

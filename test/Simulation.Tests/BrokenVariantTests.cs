@@ -34,10 +34,18 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None))]
     public void An_error_is_noticed(string error, string script)
     {
-        Assert.SkipWhen(!Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise), "needs many seeds, so only in the longer form");
+        Assert.SkipWhen(
+            !Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise),
+            "needs many seeds, so only in the longer form"
+        );
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
         var needsRegions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness);
-        var options = new RunOptions { Transactions = false, Script = Enum.Parse<Script>(script), Regions = needsRegions };
+        var options = new RunOptions
+        {
+            Transactions = false,
+            Script = Enum.Parse<Script>(script),
+            Regions = needsRegions,
+        };
         var summary = Seeds.Run(1, MaxSeeds, options, keepsGoing: false, _ => { });
         Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
         TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
@@ -46,7 +54,9 @@ public sealed class BrokenVariantTests
     [Fact]
     public void Every_error_has_a_course()
     {
-        var named = typeof(BrokenVariantTests).GetMethod(nameof(An_error_is_noticed))!.GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
+        var named = typeof(BrokenVariantTests)
+            .GetMethod(nameof(An_error_is_noticed))!
+            .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
             .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
         Assert.Equal(DeliberateErrors.NamesIn(typeof(ReplicationFaults)).Order(), named.Order());
     }

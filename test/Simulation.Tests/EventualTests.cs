@@ -5,7 +5,10 @@ using GrainDb.Simulation.Eventual;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>Eventual keyspaces under crashes, cuts, lost disks, moves and wrong clocks; and the proof that the checkers notice every error, each with the check that is meant for it.</summary>
+/// <summary>
+/// Eventual keyspaces under crashes, cuts, lost disks, moves and wrong clocks; and the proof that the checkers notice
+/// every error, each with the check that is meant for it.
+/// </summary>
 public sealed class EventualTests
 {
     private static readonly int Some = Effort.Of(60, 300);
@@ -26,21 +29,40 @@ public sealed class EventualTests
     public void No_seed_breaks_a_promise()
     {
         List<EventualRunResult> results = Run(1, Some, course: null, policy: null);
-        var violations = results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}")).ToList();
+        var violations = results
+            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+            .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(results.Sum(result => result.Succeeded) > Some * 50, $"only {results.Sum(result => result.Succeeded)} operations succeeded");
-        Assert.True(results.Sum(result => result.Moves) > Some / 20, $"only {results.Sum(result => result.Moves)} moves");
-        Assert.True(results.Sum(result => result.Forgotten) > Some / 3, $"only {results.Sum(result => result.Forgotten)} keys forgotten");
-        Assert.True(results.Sum(result => result.LostDisks) > Some / 20, $"only {results.Sum(result => result.LostDisks)} disks lost");
+        Assert.True(
+            results.Sum(result => result.Succeeded) > Some * 50,
+            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
+        );
+        Assert.True(
+            results.Sum(result => result.Moves) > Some / 20,
+            $"only {results.Sum(result => result.Moves)} moves"
+        );
+        Assert.True(
+            results.Sum(result => result.Forgotten) > Some / 3,
+            $"only {results.Sum(result => result.Forgotten)} keys forgotten"
+        );
+        Assert.True(
+            results.Sum(result => result.LostDisks) > Some / 20,
+            $"only {results.Sum(result => result.LostDisks)} disks lost"
+        );
     }
 
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var results = Run(1, Few, EventualCourse.Regions, policy: null);
-        var violations = results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}")).ToList();
+        var violations = results
+            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+            .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(results.Sum(result => result.Succeeded) > Few * 50, $"only {results.Sum(result => result.Succeeded)} operations succeeded");
+        Assert.True(
+            results.Sum(result => result.Succeeded) > Few * 50,
+            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
+        );
     }
 
     [Theory]
@@ -50,9 +72,14 @@ public sealed class EventualTests
     public void No_seed_of_a_data_type_breaks_a_promise(ConflictPolicy policy)
     {
         var results = Run(1, Few, EventualCourse.None, policy);
-        var violations = results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}")).ToList();
+        var violations = results
+            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+            .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(results.Sum(result => result.Succeeded) > Few * 50, $"only {results.Sum(result => result.Succeeded)} operations succeeded");
+        Assert.True(
+            results.Sum(result => result.Succeeded) > Few * 50,
+            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
+        );
     }
 
     [Theory]
@@ -62,7 +89,8 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved)]
     [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved)]
     [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted)]
-    public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says) => IsNoticed(error, EventualCourse.None, policy, says);
+    public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says) =>
+        IsNoticed(error, EventualCourse.None, policy, says);
 
     [Theory]
     [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualCourse.PowerLoss), Lost)]
@@ -81,13 +109,17 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost)]
     [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost)]
     [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums)]
-    public void An_error_is_noticed(string error, string course, string says) => IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says);
+    public void An_error_is_noticed(string error, string course, string says) =>
+        IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says);
 
     [Fact]
     public void Every_error_has_a_course()
     {
         string[] tests = [nameof(An_error_is_noticed), nameof(An_error_of_a_data_type_is_noticed)];
-        var named = tests.SelectMany(test => typeof(EventualTests).GetMethod(test)!.GetCustomAttributes(typeof(InlineDataAttribute), inherit: false))
+        var named = tests
+            .SelectMany(test =>
+                typeof(EventualTests).GetMethod(test)!.GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
+            )
             .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
         Assert.Equal(DeliberateErrors.NamesIn(typeof(EventualFaults)).Order(), named.Order());
     }
@@ -105,10 +137,17 @@ public sealed class EventualTests
         for (var from = 1; from <= MaxSeeds; from += Chunk)
         {
             // A broken machine may break more than the promise that is looked for.
-            if (Run(from, Chunk, course, policy)
-                .Find(result => result.Violations.Any(violation => violation.Contains(says, StringComparison.Ordinal))) is { } noticed)
+            if (
+                Run(from, Chunk, course, policy)
+                    .Find(result =>
+                        result.Violations.Any(violation => violation.Contains(says, StringComparison.Ordinal))
+                    ) is
+                { } noticed
+            )
             {
-                TestContext.Current.SendDiagnosticMessage($"{error}: noticed by seed {noticed.Seed}: {noticed.Violations[0]}");
+                TestContext.Current.SendDiagnosticMessage(
+                    $"{error}: noticed by seed {noticed.Seed}: {noticed.Violations[0]}"
+                );
                 return;
             }
         }
@@ -117,7 +156,13 @@ public sealed class EventualTests
     }
 
     private static List<EventualRunResult> Run(int from, int many, EventualCourse? course, ConflictPolicy? policy) =>
-        [.. Enumerable.Range(from, many).AsParallel().Select(seed => EventualRun.One(seed, course, policy, Trace.None)).OrderBy(result => result.Seed)];
+        [
+            .. Enumerable
+                .Range(from, many)
+                .AsParallel()
+                .Select(seed => EventualRun.One(seed, course, policy, Trace.None))
+                .OrderBy(result => result.Seed),
+        ];
 
     private static string TraceOf(int seed)
     {

@@ -2,7 +2,9 @@ using GrainDb.Simulation.Membership;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>The value of the membership group under power cuts, stops, cuts, changes of voters and clocks that are far apart.</summary>
+/// <summary>
+/// The value of the membership group under power cuts, stops, cuts, changes of voters and clocks that are far apart.
+/// </summary>
 public sealed class MembershipGroupTests
 {
     [Fact]
@@ -18,6 +20,9 @@ public sealed class MembershipGroupTests
             (counted, leaders, changes) = (counted + run.Count, leaders + run.Leaders, changes + run.VoterChanges);
         }
 
-        Assert.True(counted > seeds * 50 && leaders > seeds * 3 && changes > seeds, $"only {counted} writes, {leaders} leaders and {changes} changes of voters");
+        Assert.True(
+            counted > seeds * 50 && leaders > seeds * 3 && changes > seeds,
+            $"only {counted} writes, {leaders} leaders and {changes} changes of voters"
+        );
     }
 }

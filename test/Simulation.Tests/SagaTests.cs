@@ -5,8 +5,8 @@ using GrainDb.Simulation.Sagas;
 namespace GrainDb.Simulation.Tests;
 
 /// <summary>
-/// Sagas whose activations crash between any two steps of their drivers, and live beside each other, over logs and services that fail, answer late or never, at jumping clocks; and the proof that the
-/// checks notice an error.
+/// Sagas whose activations crash between any two steps of their drivers, and live beside each other, over logs and
+/// services that fail, answer late or never, at jumping clocks; and the proof that the checks notice an error.
 /// </summary>
 public sealed class SagaTests
 {
@@ -17,13 +17,24 @@ public sealed class SagaTests
     public void No_seed_breaks_a_promise()
     {
         var results = Run(1, Some);
-        var violations = results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}")).ToList();
+        var violations = results
+            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+            .ToList();
         Assert.True(violations.Count == 0, $"{violations.Count}: " + string.Join('\n', violations.Take(5)));
         Assert.InRange(results.Count(result => result.End == SagaStatus.Completed), Some / 5, Some);
         Assert.InRange(results.Count(result => result.End == SagaStatus.Compensated), Some / 5, Some);
-        Assert.True(results.Sum(result => result.Crashes) > Some, $"only {results.Sum(result => result.Crashes)} crashes");
-        Assert.True(results.Sum(result => result.Undos) > Some / 5, $"only {results.Sum(result => result.Undos)} steps undone");
-        Assert.True(results.Sum(result => result.Interventions) > Some, $"only {results.Sum(result => result.Interventions)} interventions");
+        Assert.True(
+            results.Sum(result => result.Crashes) > Some,
+            $"only {results.Sum(result => result.Crashes)} crashes"
+        );
+        Assert.True(
+            results.Sum(result => result.Undos) > Some / 5,
+            $"only {results.Sum(result => result.Undos)} steps undone"
+        );
+        Assert.True(
+            results.Sum(result => result.Interventions) > Some,
+            $"only {results.Sum(result => result.Interventions)} interventions"
+        );
     }
 
     [Theory]
@@ -42,7 +53,9 @@ public sealed class SagaTests
         {
             if (Run(from, 100).Find(result => result.Violations.Count > 0) is { } noticed)
             {
-                TestContext.Current.SendDiagnosticMessage($"{error}: noticed by seed {noticed.Seed}: {noticed.Violations[0]}");
+                TestContext.Current.SendDiagnosticMessage(
+                    $"{error}: noticed by seed {noticed.Seed}: {noticed.Violations[0]}"
+                );
                 return;
             }
         }
@@ -58,7 +71,13 @@ public sealed class SagaTests
     }
 
     private static List<SagaRunResult> Run(int from, int many) =>
-        [.. Enumerable.Range(from, many).AsParallel().Select(seed => SagaRun.One(seed, Trace.None)).OrderBy(result => result.Seed)];
+        [
+            .. Enumerable
+                .Range(from, many)
+                .AsParallel()
+                .Select(seed => SagaRun.One(seed, Trace.None))
+                .OrderBy(result => result.Seed),
+        ];
 
     private static string TraceOf(int seed)
     {

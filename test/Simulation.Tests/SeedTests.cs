@@ -12,8 +12,9 @@ public sealed class SeedTests
     public void No_seed_breaks_a_promise()
     {
         var violations = new List<string>();
-        var summary = Seeds.Run(1, Some, new RunOptions { Transactions = false }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(1, Some, new RunOptions { Transactions = false }, keepsGoing: false, result =>
+            violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
 
         // A cluster that serves nobody breaks no promise either.
@@ -26,20 +27,30 @@ public sealed class SeedTests
     {
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1, WithTransactions, new RunOptions { Transactions = true }, keepsGoing: false, result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+            1,
+            WithTransactions,
+            new RunOptions { Transactions = true },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.Succeeded > WithTransactions * 45, $"only {summary.Succeeded} operations succeeded");
         Assert.True(summary.Committed > WithTransactions * 45, $"only {summary.Committed} transactions committed");
     }
 
-    /// <summary>In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being replaced.</summary>
+    /// <summary>
+    /// In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being
+    /// replaced.
+    /// </summary>
     [Theory]
     [InlineData(297, true)]
     [InlineData(3111, null)]
     public void A_replica_that_finds_in_the_best_log_that_it_was_replaced_does_not_lead(int seed, bool? splits)
     {
         var violations = new List<string>();
-        Seeds.Run(seed, 1, new RunOptions { Splits = splits }, keepsGoing: false, result => violations.AddRange(result.Violations));
+        Seeds.Run(seed, 1, new RunOptions { Splits = splits }, keepsGoing: false, result =>
+            violations.AddRange(result.Violations)
+        );
         Assert.Empty(violations);
     }
 
@@ -50,11 +61,24 @@ public sealed class SeedTests
     public void No_seed_with_splits_breaks_a_promise(bool transactions)
     {
         var violations = new List<string>();
-        var summary = Seeds.Run(1, WithTransactions, new RunOptions { Transactions = transactions, Splits = true, Script = Script.None }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(
+            1,
+            WithTransactions,
+            new RunOptions
+            {
+                Transactions = transactions,
+                Splits = true,
+                Script = Script.None,
+            },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.Splits > WithTransactions, $"only {summary.Splits} splits");
-        Assert.True(summary.Succeeded + summary.Committed > WithTransactions * 25, $"only {summary.Succeeded} operations and {summary.Committed} transactions succeeded");
+        Assert.True(
+            summary.Succeeded + summary.Committed > WithTransactions * 25,
+            $"only {summary.Succeeded} operations and {summary.Committed} transactions succeeded"
+        );
     }
 
     /// <summary>A run ends only when every range is on the nodes that the last change wanted.</summary>
@@ -62,8 +86,13 @@ public sealed class SeedTests
     public void No_seed_with_joins_and_drains_breaks_a_promise()
     {
         var violations = new List<string>();
-        var summary = Seeds.Run(1, WithTransactions, new RunOptions { Moves = true, Script = Script.None }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(
+            1,
+            WithTransactions,
+            new RunOptions { Moves = true, Script = Script.None },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.Moves > WithTransactions * 2, $"only {summary.Moves} steps of moves");
     }
@@ -73,19 +102,27 @@ public sealed class SeedTests
     {
         var seeds = Effort.Of(10, 150);
         var violations = new List<string>();
-        var summary = Seeds.Run(1, seeds, new RunOptions { Regions = true }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(1, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
+            violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.ReadsAtReaders > seeds * 50, $"only {summary.ReadsAtReaders} reads were served by readers");
     }
 
-    /// <summary>The client was told that it has no effect, and its range was split before its coordinator went on.</summary>
+    /// <summary>
+    /// The client was told that it has no effect, and its range was split before its coordinator went on.
+    /// </summary>
     [Fact]
     public void No_transaction_that_was_given_up_commits()
     {
         var violations = new List<string>();
-        var summary = Seeds.Run(1, WithTransactions, new RunOptions { Script = Script.GivenUp }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(
+            1,
+            WithTransactions,
+            new RunOptions { Script = Script.GivenUp },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.Splits > WithTransactions, $"only {summary.Splits} splits");
     }
@@ -98,8 +135,13 @@ public sealed class SeedTests
     {
         var seeds = Effort.Of(few, many);
         var violations = new List<string>();
-        var summary = Seeds.Run(1, seeds, new RunOptions { Script = Enum.Parse<Script>(script) }, keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}")));
+        var summary = Seeds.Run(
+            1,
+            seeds,
+            new RunOptions { Script = Enum.Parse<Script>(script) },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Assert.True(summary.Committed > seeds * 10, $"only {summary.Committed} transactions committed");
     }

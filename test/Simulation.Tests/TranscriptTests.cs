@@ -5,7 +5,8 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>The transcripts of the protocol pages are what the simulator says now, and pages link to them.</summary>
 public sealed class TranscriptTests
 {
-    private const string Command = "dotnet run -c Release --project test/Simulation -- --transcripts docs/protocols/transcripts";
+    private const string Command =
+        "dotnet run -c Release --project test/Simulation -- --transcripts docs/protocols/transcripts";
 
     public static TheoryData<string> Names => [.. TranscriptFile.All.Select(file => file.Name)];
 
@@ -17,7 +18,9 @@ public sealed class TranscriptTests
         var now = TranscriptFile.All.Single(file => file.Name == name).Run();
         Assert.True(
             File.Exists(path) && File.ReadAllText(path) == now,
-            $"{name} is not what the simulator says now. If the protocol was meant to change, write the files anew: {Command}\n\n{now}");
+            $"{name} is not what the simulator says now. If the protocol was meant to change, write the files anew: "
+                + $"{Command}\n\n{now}"
+        );
     }
 
     [Fact]
@@ -33,7 +36,8 @@ public sealed class TranscriptTests
     {
         var directory = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(directory, "GrainDb.sln")))
-            directory = Path.GetDirectoryName(directory) ?? throw new InvalidOperationException("GrainDb.sln is in no directory above the tests.");
+            directory = Path.GetDirectoryName(directory)
+                ?? throw new InvalidOperationException("GrainDb.sln is in no directory above the tests.");
         return Path.Combine(directory, "docs", "protocols");
     }
 }

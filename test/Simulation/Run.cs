@@ -24,19 +24,31 @@ namespace GrainDb.Simulation;
 /// <param name="Moves">Steps that ranges began in order to follow nodes that joined or were drained.</param>
 /// <param name="Events">Steps of the simulation.</param>
 internal sealed record RunResult(
-    int Seed, IReadOnlyList<string> Violations, int Operations, int Succeeded, int Transactions, int Committed, int Epochs, int Splits, int Moves, long Events)
+    int Seed,
+    IReadOnlyList<string> Violations,
+    int Operations,
+    int Succeeded,
+    int Transactions,
+    int Committed,
+    int Epochs,
+    int Splits,
+    int Moves,
+    long Events
+)
 {
     /// <summary>Reads with a bound on staleness that readers served.</summary>
     public int ReadsAtReaders { get; init; }
 }
 
 /// <summary>
-/// One run: clients work while things break; then everything is mended, and the cluster has to come to rest with one leader and equal replicas; then
-/// the history is judged.
+/// One run: clients work while things break; then everything is mended, and the cluster has to come to rest with one
+/// leader and equal replicas; then the history is judged.
 /// </summary>
 internal static class Run
 {
-    /// <summary>How long a mended cluster may take until every transaction is decided, and carried out in every replica.</summary>
+    /// <summary>
+    /// How long a mended cluster may take until every transaction is decided, and carried out in every replica.
+    /// </summary>
     private static readonly TimeSpan IntentsWithin = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a mended cluster may take until it serves and all replicas are equal.</summary>
@@ -47,8 +59,14 @@ internal static class Run
         var world = new World(seed, trace);
         var profile = Profile.Draw(world.NewRandom("profile"), options);
         var cluster = new SimulatedCluster(world, profile);
-        var clients = Enumerable.Range(1, profile.Clients).Select(number => new SimulatedClient(cluster, number)).ToList();
-        var buyers = Enumerable.Range(1, profile.TransactionClients).Select(number => new TransactionClient(cluster, number)).ToList();
+        var clients = Enumerable
+            .Range(1, profile.Clients)
+            .Select(number => new SimulatedClient(cluster, number))
+            .ToList();
+        var buyers = Enumerable
+            .Range(1, profile.TransactionClients)
+            .Select(number => new TransactionClient(cluster, number))
+            .ToList();
         var feeds = Enumerable.Range(1, profile.Feeds).Select(number => new FeedReader(cluster, number)).ToList();
         var troubles = new Troublemaker(cluster);
         _ = new ScriptRunner(cluster);
@@ -59,47 +77,88 @@ internal static class Run
         world.RunUntil(() => false, profile.Duration);
         troubles.Mend();
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
-        if (profile.HasTransactions && !world.RunUntil(() => AreDone() && !HasIntents(cluster), IntentsWithin) && world.Failures.Count == 0)
-            world.Fail($"clients or intents are left {IntentsWithin.TotalSeconds} s after everything was mended: {Describe(cluster)}");
-        if (!world.RunUntil(() => AreDone()
-            && cluster.Catalog.Notes.Count == 0
-            && cluster.Ranges.All(range => Resting(cluster, range) is { } leader
-                && feeds.TrueForAll(feed => feed.CompleteUpTo >= leader.Replica.AppliedTimestamp)), RestWithin)
-            && world.Failures.Count == 0)
+        if (
+            profile.HasTransactions
+            && !world.RunUntil(() => AreDone() && !HasIntents(cluster), IntentsWithin)
+            && world.Failures.Count == 0
+        )
+            world.Fail(
+                $"clients or intents are left {IntentsWithin.TotalSeconds} s after everything was mended: "
+                    + $"{Describe(cluster)}"
+            );
+        if (
+            !world.RunUntil(
+                () =>
+                    AreDone()
+                    && cluster.Catalog.Notes.Count == 0
+                    && cluster.Ranges.All(range =>
+                        Resting(cluster, range) is { } leader
+                        && feeds.TrueForAll(feed => feed.CompleteUpTo >= leader.Replica.AppliedTimestamp)
+                    ),
+                RestWithin
+            )
+            && world.Failures.Count == 0
+        )
         {
-            world.Fail($"the mended cluster does not come to rest within {RestWithin.TotalSeconds} "
-                + $"s{string.Concat(feeds.Select(feed => $", a feed stands at {feed.CompleteUpTo}"))}: {Describe(cluster)}");
+            world.Fail(
+                $"the mended cluster does not come to rest within {RestWithin.TotalSeconds} "
+                    + $"s{string.Concat(feeds.Select(feed => $", a feed stands at {feed.CompleteUpTo}"))}: "
+                    + $"{Describe(cluster)}"
+            );
         }
 
         var violations = new List<string>(world.Failures);
         if (violations.Count == 0)
             Judge(cluster, feeds, violations);
         violations.AddRange(bounded?.Judge(cluster.History.Snapshot()) ?? []);
-        return new RunResult(seed, violations, cluster.History.Snapshot().Count, clients.Sum(client => client.Succeeded), cluster.Recorder.Finished.Count,
-            buyers.Sum(buyer => buyer.Succeeded), cluster.Ranges.Sum(range => range.Checks.Epochs), cluster.Catalog.Splits, cluster.Rebalancer.Steps, world.Events)
+        return new RunResult(
+            seed,
+            violations,
+            cluster.History.Snapshot().Count,
+            clients.Sum(client => client.Succeeded),
+            cluster.Recorder.Finished.Count,
+            buyers.Sum(buyer => buyer.Succeeded),
+            cluster.Ranges.Sum(range => range.Checks.Epochs),
+            cluster.Catalog.Splits,
+            cluster.Rebalancer.Steps,
+            world.Events
+        )
         {
             ReadsAtReaders = bounded?.AtReaders ?? 0,
         };
     }
 
     /// <summary>
-    /// Whether a range has nobody who serves it, or a member that does not know yet that a transaction is decided, or carried out everywhere. A replica that is
-    /// no member any more, or never became one, hears of no decision; nobody reads past its intents there either.
+    /// Whether a range has nobody who serves it, or a member that does not know yet that a transaction is decided, or
+    /// carried out everywhere. A replica that is no member any more, or never became one, hears of no decision; nobody
+    /// reads past its intents there either.
     /// </summary>
-    private static bool HasIntents(SimulatedCluster cluster) => !cluster.Ranges.All(range => range.Director.Serving is { } leader
-        && leader.Configuration.Members.All(member => cluster.Node(member.Node).Find(member.Id) is { Replica: { IsLoaded: true, Transactions: { Prepared.Count: 0, Unsettled.Count: 0 } } }));
+    private static bool HasIntents(SimulatedCluster cluster) =>
+        !cluster.Ranges.All(range =>
+            range.Director.Serving is { } leader
+            && leader.Configuration.Members.All(member =>
+                cluster.Node(member.Node).Find(member.Id)
+                    is { Replica: { IsLoaded: true, Transactions: { Prepared.Count: 0, Unsettled.Count: 0 } } }
+            )
+        );
 
-    /// <summary>The leader, when it serves, all voters and readers have applied everything, and nothing is left to do.</summary>
+    /// <summary>
+    /// The leader, when it serves, all voters and readers have applied everything, and nothing is left to do.
+    /// </summary>
     private static RangeLeader? Resting(SimulatedCluster cluster, SimulatedRange range)
     {
         if (range.Director.Serving is not { Configuration: { IsJoint: false } configuration, LostVoters: [] } leader)
             return null;
         var applied = leader.Replica.AppliedLsn;
-        return range.Director.HasArrived
+        return
+            range.Director.HasArrived
             && cluster.Readers?.AreResting(range, leader) != false
             && applied == leader.Replica.Log.LastLsn
-            && configuration.Voters.All(voter => cluster.Node(voter.Node).Find(voter.Id) is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } } replica
-                && replica.Replica.AppliedLsn == applied)
+            && configuration.Voters.All(voter =>
+                cluster.Node(voter.Node).Find(voter.Id)
+                    is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } } replica
+                && replica.Replica.AppliedLsn == applied
+            )
             ? leader
             : null;
     }
@@ -116,7 +175,10 @@ internal static class Run
                 var replica = cluster.Node(member.Node).Find(member.Id)!.Replica;
                 range.Checks.CompareState(cluster.Node(member.Node), replica);
                 if (others.Find(key => Versions(replica, key).Count > 0) is { } left)
-                    violations.Add($"splits: {member.Node} still holds {left} in range {range.Descriptor.Id}, which ends before it or begins behind it");
+                    violations.Add(
+                        $"splits: {member.Node} still holds {left} in range {range.Descriptor.Id}, "
+                            + "which ends before it or begins behind it"
+                    );
             }
 
             foreach (var key in own)
@@ -129,7 +191,9 @@ internal static class Run
         var operations = cluster.History.Snapshot();
         violations.AddRange(VersionsChecker.Check(operations, versions).Select(violation => $"{violation}"));
         violations.AddRange(LinearizabilityChecker.Check(operations).Select(violation => $"{violation}"));
-        violations.AddRange(feeds.SelectMany(feed => new FeedJudge(cluster, range => Resting(cluster, range)!.Replica).Judge(feed)));
+        violations.AddRange(
+            feeds.SelectMany(feed => new FeedJudge(cluster, range => Resting(cluster, range)!.Replica).Judge(feed))
+        );
         if (cluster.Profile.HasTransactions)
             violations.AddRange(new TransactionJudge(cluster, range => Resting(cluster, range)!.Replica).Judge());
     }
@@ -138,7 +202,13 @@ internal static class Run
     {
         var versions = new List<Engine.Mvcc.MvccVersion>();
         replica.Store.History(Encoding.UTF8.GetBytes(key), int.MaxValue, versions);
-        return [.. versions.Select(version => new KeyVersion(version.Timestamp, version.IsTombstone ? null : Encoding.UTF8.GetString(StoredValue.Read(version.Value).Value.Span)))];
+        return
+        [
+            .. versions.Select(version => new KeyVersion(
+                version.Timestamp,
+                version.IsTombstone ? null : Encoding.UTF8.GetString(StoredValue.Read(version.Value).Value.Span)
+            )),
+        ];
     }
 
     private static string Describe(SimulatedCluster cluster)
@@ -148,22 +218,32 @@ internal static class Run
         {
             var serving = range.Director.Serving;
             text.Append(
-                $"\n  range {range.Descriptor.Id} of generation {range.Descriptor.Generation}: serving {serving?.Candidate.Node ?? "nobody"}, "
-                + $"{serving?.Configuration}, lost {serving?.LostVoters.Count}, wanted on {string.Join(", ", range.Director.Target ?? ["any"])}");
+                $"\n  range {range.Descriptor.Id} of generation {range.Descriptor.Generation}: "
+                    + $"serving {serving?.Candidate.Node ?? "nobody"}, {serving?.Configuration}, lost "
+                    + $"{serving?.LostVoters.Count}, wanted on {string.Join(", ", range.Director.Target ?? ["any"])}"
+            );
             foreach (var node in cluster.Nodes)
             {
                 text.Append($"\n    {node.Name} {(node.IsUp ? "up" : "down")}, {node.LeadersOf(range).Count} leaders");
                 foreach (var replica in node.ReplicasOf(range))
-                    text.Append($"\n      {replica.Id.ToString("N")[^4..]} log {replica.Replica.Log.LastLsn}@{replica.Replica.Log.LastEpoch}, commit "
-                        + $"{replica.Applier.CommitLsn}, applied {replica.Replica.AppliedLsn}, promised {replica.Replica.Promise.PromisedEpoch}, "
-                        + $"{replica.Replica.Transactions.Prepared.Count} intents, {replica.Replica.Transactions.Unsettled.Count} not settled, recovering "
-                        + $"{replica.IsRecovering}, {replica.Replica.BrokenReason}, {replica.Configuration}, {(replica.IsUnfilled ? "unfilled" : "")}, "
-                        + $"unfinished split {replica.Replica.UnfinishedSplit?.Lsn}, bound {replica.Replica.Bound?.Generation}");
+                    text.Append(
+                        $"\n      {replica.Id.ToString("N")[^4..]} log "
+                            + $"{replica.Replica.Log.LastLsn}@{replica.Replica.Log.LastEpoch}, "
+                            + $"commit {replica.Applier.CommitLsn}, applied {replica.Replica.AppliedLsn}, promised "
+                            + $"{replica.Replica.Promise.PromisedEpoch}, {replica.Replica.Transactions.Prepared.Count} "
+                            + $"intents, {replica.Replica.Transactions.Unsettled.Count} not settled, "
+                            + $"recovering {replica.IsRecovering}, {replica.Replica.BrokenReason}, "
+                            + $"{replica.Configuration}, {(replica.IsUnfilled ? "unfilled" : "")}, unfinished split "
+                            + $"{replica.Replica.UnfinishedSplit?.Lsn}, bound {replica.Replica.Bound?.Generation}"
+                    );
             }
         }
 
         foreach (var note in cluster.Catalog.Notes)
-            text.Append($"\n  range {note.Right.Descriptor.Id} is split off from {note.Old.Descriptor.Id}: {(note.IsMade ? "not led yet" : "not done yet")}");
+            text.Append(
+                $"\n  range {note.Right.Descriptor.Id} is split off from {note.Old.Descriptor.Id}: "
+                    + $"{(note.IsMade ? "not led yet" : "not done yet")}"
+            );
 
         return text.ToString();
     }

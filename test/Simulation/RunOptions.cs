@@ -19,7 +19,9 @@ internal sealed record RunOptions
     /// <summary>Whether nodes join and are drained; null for in some runs. Not in runs that follow a course.</summary>
     public bool? Moves { get; init; }
 
-    /// <summary>Whether the nodes are in three regions. Such runs follow no course, and no node joins or is drained.</summary>
+    /// <summary>
+    /// Whether the nodes are in three regions. Such runs follow no course, and no node joins or is drained.
+    /// </summary>
     public bool Regions { get; init; }
 
     /// <summary>Whether nodes join and are drained in a run.</summary>

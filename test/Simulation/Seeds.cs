@@ -39,31 +39,36 @@ internal static class Seeds
     public static SeedsSummary Run(int from, int many, RunOptions options, bool keepsGoing, Action<RunResult> failed)
     {
         var summary = new SeedsSummary();
-        Parallel.For(from, from + many, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (seed, loop) =>
-        {
-            if (loop.ShouldExitCurrentIteration)
-                return;
-            var result = Simulation.Run.One(seed, options, Trace.None);
-            lock (summary)
+        Parallel.For(
+            from,
+            from + many,
+            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
+            (seed, loop) =>
             {
-                summary.Runs++;
-                summary.Operations += result.Operations;
-                summary.Succeeded += result.Succeeded;
-                summary.Transactions += result.Transactions;
-                summary.Committed += result.Committed;
-                summary.Epochs += result.Epochs;
-                summary.Splits += result.Splits;
-                summary.Moves += result.Moves;
-                summary.ReadsAtReaders += result.ReadsAtReaders;
-                summary.Events += result.Events;
-                if (result.Violations.Count == 0)
+                if (loop.ShouldExitCurrentIteration)
                     return;
-                summary.Failed.Add(seed);
-                failed(result);
-                if (!keepsGoing)
-                    loop.Stop();
+                var result = Simulation.Run.One(seed, options, Trace.None);
+                lock (summary)
+                {
+                    summary.Runs++;
+                    summary.Operations += result.Operations;
+                    summary.Succeeded += result.Succeeded;
+                    summary.Transactions += result.Transactions;
+                    summary.Committed += result.Committed;
+                    summary.Epochs += result.Epochs;
+                    summary.Splits += result.Splits;
+                    summary.Moves += result.Moves;
+                    summary.ReadsAtReaders += result.ReadsAtReaders;
+                    summary.Events += result.Events;
+                    if (result.Violations.Count == 0)
+                        return;
+                    summary.Failed.Add(seed);
+                    failed(result);
+                    if (!keepsGoing)
+                        loop.Stop();
+                }
             }
-        });
+        );
         return summary;
     }
 }

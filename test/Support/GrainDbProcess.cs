@@ -13,7 +13,11 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
 
-    private GrainDbProcess(string workingDirectory, IReadOnlyDictionary<string, string>? environment, IReadOnlyList<string> command)
+    private GrainDbProcess(
+        string workingDirectory,
+        IReadOnlyDictionary<string, string>? environment,
+        IReadOnlyList<string> command
+    )
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
@@ -34,9 +38,10 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     }
 
     /// <summary>The program under test.</summary>
-    public static string Binary { get; } = Environment.GetEnvironmentVariable("GRAINDB_PROGRAM") is { Length: > 0 } chosen
-        ? chosen
-        : Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb");
+    public static string Binary { get; } =
+        Environment.GetEnvironmentVariable("GRAINDB_PROGRAM") is { Length: > 0 } chosen
+            ? chosen
+            : Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "graindb.exe" : "graindb");
 
     public string Output => Read(_output);
 
@@ -44,15 +49,25 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
-    public static GrainDbProcess Start(string workingDirectory, params string[] arguments) => new(workingDirectory, null, [Binary, .. arguments]);
+    public static GrainDbProcess Start(string workingDirectory, params string[] arguments) =>
+        new(workingDirectory, null, [Binary, .. arguments]);
 
-    public static GrainDbProcess Start(string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
-        new(workingDirectory, environment, [Binary, .. arguments]);
+    public static GrainDbProcess Start(
+        string workingDirectory,
+        IReadOnlyDictionary<string, string> environment,
+        params string[] arguments
+    ) => new(workingDirectory, environment, [Binary, .. arguments]);
 
-    /// <summary>Starts it by a command that ends with the program's path. What stands before must replace itself by the program, as <c>ip netns exec</c> does.</summary>
+    /// <summary>
+    /// Starts it by a command that ends with the program's path. What stands before must replace itself by the program,
+    /// as <c>ip netns exec</c> does.
+    /// </summary>
     public static GrainDbProcess StartThrough(
-        IReadOnlyList<string> command, string workingDirectory, IReadOnlyDictionary<string, string> environment, params string[] arguments) =>
-        new(workingDirectory, environment, [.. command, .. arguments]);
+        IReadOnlyList<string> command,
+        string workingDirectory,
+        IReadOnlyDictionary<string, string> environment,
+        params string[] arguments
+    ) => new(workingDirectory, environment, [.. command, .. arguments]);
 
     /// <summary>Waits for the end of the process and of its output.</summary>
     public async Task<int> ExitAsync(CancellationToken cancellationToken)
@@ -73,7 +88,9 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
 
     public void Kill() => _process.Kill();
 
-    /// <summary>SIGSTOP: the process stands still between two instructions, and its kernel goes on answering for it.</summary>
+    /// <summary>
+    /// SIGSTOP: the process stands still between two instructions, and its kernel goes on answering for it.
+    /// </summary>
     public void Pause() => _ = SendSignal(_process.Id, 19);
 
     /// <summary>SIGCONT.</summary>
@@ -94,15 +111,21 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
                 if (answer.StatusCode == status)
                     return await answer.Content.ReadAsStringAsync(cancellationToken);
             }
-            catch (Exception exception) when (deadline.Elapsed < Hanging.Limit
-                && (exception is HttpRequestException or IOException or SocketException || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)))
+            catch (Exception exception)
+                when (deadline.Elapsed < Hanging.Limit
+                    && (
+                        exception is HttpRequestException or IOException or SocketException
+                        || (exception is TaskCanceledException && !cancellationToken.IsCancellationRequested)
+                    )
+                )
             {
                 // Does not listen yet, or has no time to answer.
             }
 
             if (deadline.Elapsed > Hanging.Limit)
                 throw new TimeoutException($"{url} did not answer {status}: {Errors}");
-            await Task.Delay(20, cancellationToken); // between two questions to another process; there is no event to wait for
+            // Between two questions to another process; there is no event to wait for.
+            await Task.Delay(20, cancellationToken);
         }
     }
 

@@ -17,12 +17,15 @@ public static class TestPorts
 
     private static readonly int FirstEphemeralPort = ReadFirstEphemeralPort();
 
-    /// <summary>A UDP socket on each port that this process has given out. Other test programs see it, and it is in the way of no server.</summary>
+    /// <summary>
+    /// A UDP socket on each port that this process has given out. Other test programs see it, and it is in the way of
+    /// no server.
+    /// </summary>
     private static readonly ConcurrentBag<Socket> Reservations = [];
 
     /// <summary>
-    /// A free port below those that the kernel hands out by itself. It must still be free when the server starts, or starts again, and other tests
-    /// open many sockets in the meantime.
+    /// A free port below those that the kernel hands out by itself. It must still be free when the server starts, or
+    /// starts again, and other tests open many sockets in the meantime.
     /// </summary>
     public static int Take()
     {
@@ -68,7 +71,9 @@ public static class TestPorts
     private static int ReadFirstEphemeralPort()
     {
         const string Path = "/proc/sys/net/ipv4/ip_local_port_range";
-        var first = File.Exists(Path) ? int.Parse(File.ReadAllText(Path).Split('\t', ' ')[0], CultureInfo.InvariantCulture) : DefaultFirstEphemeralPort;
+        var first = File.Exists(Path)
+            ? int.Parse(File.ReadAllText(Path).Split('\t', ' ')[0], CultureInfo.InvariantCulture)
+            : DefaultFirstEphemeralPort;
         return first > LowestPort + 1000 ? first : DefaultFirstEphemeralPort;
     }
 }

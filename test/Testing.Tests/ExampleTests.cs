@@ -27,8 +27,17 @@ public sealed class ExampleTests
     public void The_page_shows_the_example_that_runs()
     {
         var source = File.ReadAllText(Path.Combine(Repository.Root, "test", "Testing.Tests", "ExampleTests.cs"));
-        var example = source[source.IndexOf("public sealed class BasketTests", StringComparison.Ordinal)..source.IndexOf("\n// End of", StringComparison.Ordinal)];
+        var example = source[
+            source.IndexOf("public sealed class BasketTests", StringComparison.Ordinal)..source.IndexOf(
+                "\n// End of",
+                StringComparison.Ordinal
+            )
+        ];
 
-        Assert.Contains($"```csharp\nusing GrainDb.Testing;\nusing Xunit;\n\n{example}```", File.ReadAllText(Path.Combine(Repository.Root, "docs", "testing.md")), StringComparison.Ordinal);
+        Assert.Contains(
+            $"```csharp\nusing GrainDb.Testing;\nusing Xunit;\n\n{example}```",
+            File.ReadAllText(Path.Combine(Repository.Root, "docs", "testing.md")),
+            StringComparison.Ordinal
+        );
     }
 }

@@ -24,8 +24,14 @@ public sealed class GrainDbClusterTests
         await cluster.KillAsync(killed);
 
         Assert.False(killed.IsRunning);
-        await Assert.ThrowsAsync<HttpRequestException>(() => killed.Http.GetAsync(new Uri(Key, UriKind.Relative), Token));
-        Assert.Contains("node1 does not run", Assert.Throws<InvalidOperationException>(() => killed.Services).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<HttpRequestException>(() =>
+            killed.Http.GetAsync(new Uri(Key, UriKind.Relative), Token)
+        );
+        Assert.Contains(
+            "node1 does not run",
+            Assert.Throws<InvalidOperationException>(() => killed.Services).Message,
+            StringComparison.Ordinal
+        );
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.KillAsync(killed));
         await PutAsync(other, "after");
 
@@ -42,7 +48,11 @@ public sealed class GrainDbClusterTests
         using var refused = await SendAsync(cluster.Nodes[0], HttpMethod.Post, "/v1/nodes/node2/drain");
 
         Assert.Equal(HttpStatusCode.Conflict, refused.StatusCode);
-        Assert.Contains("would_lose_replicas", await refused.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
+        Assert.Contains(
+            "would_lose_replicas",
+            await refused.Content.ReadAsStringAsync(Token),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -72,7 +82,10 @@ public sealed class GrainDbClusterTests
         using var request = new HttpRequestMessage(HttpMethod.Get, Key);
         request.Headers.Add("GrainDb-Timeout", "1s");
         using var answer = await cutOff.Http.SendAsync(request, Token);
-        Assert.True(answer.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout, $"{answer.StatusCode}");
+        Assert.True(
+            answer.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout,
+            $"{answer.StatusCode}"
+        );
 
         await cluster.HealAsync();
 
@@ -107,7 +120,8 @@ public sealed class GrainDbClusterTests
         Assert.NotNull(await WhyNotReadyAsync(node));
         var why = await UntilReadinessAsync(node, reason => reason.StartsWith(WrongClock, StringComparison.Ordinal));
         Assert.Contains(" s ahead of ", why, StringComparison.Ordinal);
-        Assert.InRange(double.Parse(why[WrongClock.Length..].Split(' ')[0]), 4.0, 6.0); // a reading of another clock can be wrong by half a second
+        // A reading of another clock can be wrong by half a second.
+        Assert.InRange(double.Parse(why[WrongClock.Length..].Split(' ')[0]), 4.0, 6.0);
         await UntilReadinessAsync(cluster.Nodes[0], reason => reason.Length == 0);
 
         await cluster.ClockAsync(node, TimeSpan.Zero);
@@ -125,7 +139,9 @@ public sealed class GrainDbClusterTests
 
         await using (var cluster = await GrainDbCluster.StartAsync(new() { Nodes = 1, DataDirectory = directory.Path }))
             Assert.Equal("value", await GetAsync(cluster.Nodes[0]));
-        var refused = await Assert.ThrowsAsync<ArgumentException>(() => GrainDbCluster.StartAsync(new() { DataDirectory = directory.Path }));
+        var refused = await Assert.ThrowsAsync<ArgumentException>(() =>
+            GrainDbCluster.StartAsync(new() { DataDirectory = directory.Path })
+        );
         Assert.Contains("has the data of 1 nodes, and 3 are to start", refused.Message, StringComparison.Ordinal);
     }
 
@@ -133,7 +149,11 @@ public sealed class GrainDbClusterTests
     public async Task A_node_has_the_services_of_the_test_and_leaves_no_data_behind()
     {
         string directory;
-        await using (var cluster = await GrainDbCluster.StartAsync(new() { Nodes = 1, ConfigureNode = silo => silo.Services.AddSingleton("of the test") }))
+        await using (
+            var cluster = await GrainDbCluster.StartAsync(
+                new() { Nodes = 1, ConfigureNode = silo => silo.Services.AddSingleton("of the test") }
+            )
+        )
         {
             Assert.Equal("of the test", cluster.Nodes[0].Services.GetRequiredService<string>());
             directory = cluster.Nodes[0].Services.GetRequiredService<NodeOptions>().DataDirectory;
@@ -146,14 +166,20 @@ public sealed class GrainDbClusterTests
     [Fact]
     public async Task Waiting_ends_and_says_for_whom()
     {
-        var exception = await Assert.ThrowsAsync<TimeoutException>(() => GrainDbCluster.StartAsync(new() { Patience = TimeSpan.FromMilliseconds(1) }));
+        var exception = await Assert.ThrowsAsync<TimeoutException>(() =>
+            GrainDbCluster.StartAsync(new() { Patience = TimeSpan.FromMilliseconds(1) })
+        );
 
         Assert.StartsWith("node", exception.Message, StringComparison.Ordinal);
     }
 
-    private static Task<string?> WhyNotReadyAsync(ClusterNode node) => node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(Token);
+    private static Task<string?> WhyNotReadyAsync(ClusterNode node) =>
+        node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(Token);
 
-    /// <summary>Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the meta range answers late.</summary>
+    /// <summary>
+    /// Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the meta
+    /// range answers late.
+    /// </summary>
     private static async Task<string> UntilReadinessAsync(ClusterNode node, Func<string, bool> isExpected)
     {
         var waited = Stopwatch.StartNew();
@@ -182,8 +208,16 @@ public sealed class GrainDbClusterTests
         return text;
     }
 
-    /// <summary>Sends with the longest time limit. A PUT has an idempotency key, so that the node finds out its outcome when the leader changes.</summary>
-    private static async Task<HttpResponseMessage> SendAsync(ClusterNode node, HttpMethod method, string path, HttpContent? content = null)
+    /// <summary>
+    /// Sends with the longest time limit. A PUT has an idempotency key, so that the node finds out its outcome when the
+    /// leader changes.
+    /// </summary>
+    private static async Task<HttpResponseMessage> SendAsync(
+        ClusterNode node,
+        HttpMethod method,
+        string path,
+        HttpContent? content = null
+    )
     {
         using var request = new HttpRequestMessage(method, path) { Content = content };
         request.Headers.Add("GrainDb-Timeout", "60s");

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace GrainDb.Testing.Tests;
 
-/// <summary>Runs only with <c>-explicit only</c>. It prints its times and asserts none, because a busy machine is slow.</summary>
+/// <summary>
+/// Runs only with <c>-explicit only</c>. It prints its times and asserts none, because a busy machine is slow.
+/// </summary>
 public sealed class HundredKillsTests
 {
     private const int Runs = 100;
@@ -20,7 +22,9 @@ public sealed class HundredKillsTests
             seconds.Add(clock.Elapsed.TotalSeconds);
         }
 
-        Console.WriteLine($"{Runs} runs: first {seconds[0]:0.0} s, median {seconds.Order().ElementAt(Runs / 2):0.0} s, longest {seconds.Max():0.0} s; "
-            + $"{seconds.Count(took => took >= 5)} took 5 s or more");
+        Console.WriteLine(
+            $"{Runs} runs: first {seconds[0]:0.0} s, median {seconds.Order().ElementAt(Runs / 2):0.0} s, "
+                + $"longest {seconds.Max():0.0} s; {seconds.Count(took => took >= 5)} took 5 s or more"
+        );
     }
 }

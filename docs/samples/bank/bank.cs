@@ -2,8 +2,9 @@
 #:property PublishAot=false
 #:property Nullable=enable
 
-// A bank over GrainDb's HTTP API: accounts in two ranges, clients that transfer at the same time, and an auditor who adds all accounts up again
-// and again. Half of the clients use interactive transactions, half one request per transfer. Whatever meets whatever, no money appears or gets lost.
+// A bank over GrainDb's HTTP API: accounts in two ranges, clients that transfer at the same time, and an auditor who
+// adds all accounts up again and again. Half of the clients use interactive transactions, half one request per
+// transfer. Whatever meets whatever, no money appears or gets lost.
 //
 //     dotnet run bank.cs [--url http://localhost:8080] [--accounts 20] [--clients 8] [--seconds 5]
 //
@@ -28,8 +29,15 @@ using var closing = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
 var interactive = new Tally();
 var oneRequest = new Tally();
 var audits = new Tally();
-var work = Enumerable.Range(0, clients).Select(client => TransferUntilClosedAsync(
-    client % 2 == 0 ? bank.TransferInteractivelyAsync : bank.TransferInOneRequestAsync, client % 2 == 0 ? interactive : oneRequest)).ToList();
+var work = Enumerable
+    .Range(0, clients)
+    .Select(client =>
+        TransferUntilClosedAsync(
+            client % 2 == 0 ? bank.TransferInteractivelyAsync : bank.TransferInOneRequestAsync,
+            client % 2 == 0 ? interactive : oneRequest
+        )
+    )
+    .ToList();
 work.Add(AuditUntilClosedAsync());
 await Task.WhenAll(work);
 
@@ -40,7 +48,11 @@ Console.WriteLine($"audits:      {audits.Done} at snapshots of their own, {audit
 Console.WriteLine($"in the end {accounts} accounts have {total} of {accounts * Initial}");
 var isKept = total == accounts * Initial && audits.Wrong == 0;
 var isProved = interactive.Done > 0 && oneRequest.Done > 0 && audits.Done > 0;
-Console.WriteLine(!isKept ? "MONEY WAS MADE OR LOST" : isProved ? "no money was made or lost" : "nothing is proved: not every kind of transaction got through");
+Console.WriteLine(
+    !isKept ? "MONEY WAS MADE OR LOST"
+    : isProved ? "no money was made or lost"
+    : "nothing is proved: not every kind of transaction got through"
+);
 return isKept && isProved ? 0 : 1;
 
 async Task TransferUntilClosedAsync(Func<int, int, int, Tally, Task> transfer, Tally tally)
@@ -62,9 +74,13 @@ async Task AuditUntilClosedAsync()
     }
 }
 
-string Option(string name, string otherwise) => Array.IndexOf(args, name) is >= 0 and var at && at + 1 < args.Length ? args[at + 1] : otherwise;
+string Option(string name, string otherwise) =>
+    Array.IndexOf(args, name) is >= 0 and var at && at + 1 < args.Length ? args[at + 1] : otherwise;
 
-/// <summary>Accounts under <c>accounts/</c> of a keyspace that is cut in their middle, so that about half of the transfers have keys in two ranges.</summary>
+/// <summary>
+/// Accounts under <c>accounts/</c> of a keyspace that is cut in their middle, so that about half of the transfers have
+/// keys in two ranges.
+/// </summary>
 internal sealed class Bank(HttpClient http, int accounts)
 {
     private const string Keyspace = "bank";
@@ -75,13 +91,26 @@ internal sealed class Bank(HttpClient http, int accounts)
 
     public async Task OpenAsync(int initial)
     {
-        var created = await SendAsync(HttpMethod.Put, $"/v1/keyspaces/{Keyspace}", $$"""{"splitKeys":["{{Key(MaxAccounts / 2)}}"]}""");
+        var created = await SendAsync(
+            HttpMethod.Put,
+            $"/v1/keyspaces/{Keyspace}",
+            $$"""{"splitKeys":["{{Key(MaxAccounts / 2)}}"]}"""
+        );
         created.Require(200, 201);
-        var puts = Enumerable.Range(0, accounts).Select(account => $$$"""{"put":{"keyspace":"{{{Keyspace}}}","key":"{{{KeyOf(account)}}}","value":"{{{initial}}}"}}""");
-        (await SendAsync(HttpMethod.Post, "/v1/transact", $$"""{"writes":[{{string.Join(',', puts)}}]}""")).Require(200);
+        var puts = Enumerable
+            .Range(0, accounts)
+            .Select(account =>
+                $$$"""{"put":{"keyspace":"{{{Keyspace}}}","key":"{{{KeyOf(account)}}}","value":"{{{initial}}}"}}"""
+            );
+        (await SendAsync(HttpMethod.Post, "/v1/transact", $$"""{"writes":[{{string.Join(',', puts)}}]}""")).Require(
+            200
+        );
     }
 
-    /// <summary>The retry loop: a transaction that certainly was not applied is run again as a whole; one whose outcome is unknown is asked for.</summary>
+    /// <summary>
+    /// The retry loop: a transaction that certainly was not applied is run again as a whole; one whose outcome is
+    /// unknown is asked for.
+    /// </summary>
     public async Task TransferInteractivelyAsync(int from, int to, int amount, Tally tally)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++, await Task.Delay(Random.Shared.Next(1, 20)))
@@ -100,7 +129,10 @@ internal sealed class Bank(HttpClient http, int accounts)
                 return;
             }
 
-            if (!await WriteAsync(transaction, from, source.Value - amount) || !await WriteAsync(transaction, to, target.Value + amount))
+            if (
+                !await WriteAsync(transaction, from, source.Value - amount)
+                || !await WriteAsync(transaction, to, target.Value + amount)
+            )
                 continue;
             var committed = await SendAsync(HttpMethod.Post, $"{transaction}/commit");
             if (committed.Status == 200 || (committed.IsUnknown && await WasCommittedAsync(transaction)))
@@ -115,7 +147,10 @@ internal sealed class Bank(HttpClient http, int accounts)
         tally.Count(ref tally.GivenUp);
     }
 
-    /// <summary>One request carries the whole transfer. The same Idempotency-Key makes every repetition of it one: an unknown outcome is no problem then.</summary>
+    /// <summary>
+    /// One request carries the whole transfer. The same Idempotency-Key makes every repetition of it one: an unknown
+    /// outcome is no problem then.
+    /// </summary>
     public async Task TransferInOneRequestAsync(int from, int to, int amount, Tally tally)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++, await Task.Delay(Random.Shared.Next(1, 20)))
@@ -137,7 +172,11 @@ internal sealed class Bank(HttpClient http, int accounts)
                 """;
             var key = Guid.NewGuid().ToString();
             var answer = await SendAsync(HttpMethod.Post, "/v1/transact", transfer, key);
-            for (var again = 0; again < MaxAttempts && answer.MayBeRepeated; again++, await Task.Delay(Random.Shared.Next(1, 20)))
+            for (
+                var again = 0;
+                again < MaxAttempts && answer.MayBeRepeated;
+                again++, await Task.Delay(Random.Shared.Next(1, 20))
+            )
                 answer = await SendAsync(HttpMethod.Post, "/v1/transact", transfer, key);
             if (answer.Status == 200 && answer.Body.GetProperty("committed").GetBoolean())
             {
@@ -152,7 +191,9 @@ internal sealed class Bank(HttpClient http, int accounts)
         tally.Count(ref tally.GivenUp);
     }
 
-    /// <summary>All accounts at one snapshot, in a read-only transaction: it waits for nobody and conflicts with nobody.</summary>
+    /// <summary>
+    /// All accounts at one snapshot, in a read-only transaction: it waits for nobody and conflicts with nobody.
+    /// </summary>
     public async Task<long> AddUpAsync()
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++, await Task.Delay(20))
@@ -161,13 +202,18 @@ internal sealed class Bank(HttpClient http, int accounts)
             if (begun.Status != 201)
                 continue;
             var transaction = $"/v1/txn/{begun.Body.GetProperty("id").GetString()}";
-            var page = await SendAsync(HttpMethod.Get, $"{transaction}/kv/{Keyspace}?prefix=accounts/&limit={MaxAccounts}");
+            var page = await SendAsync(
+                HttpMethod.Get,
+                $"{transaction}/kv/{Keyspace}?prefix=accounts/&limit={MaxAccounts}"
+            );
             await SendAsync(HttpMethod.Post, $"{transaction}/rollback");
             if (page.Status != 200)
                 continue;
             // An earlier run may have had more accounts.
             var ours = Enumerable.Range(0, accounts).Select(KeyOf).ToHashSet();
-            return page.Body.GetProperty("items").EnumerateArray()
+            return page
+                .Body.GetProperty("items")
+                .EnumerateArray()
                 .Where(item => ours.Contains(item.GetProperty("key").GetString()!))
                 .Sum(item => long.Parse(item.GetProperty("value").GetString()!, CultureInfo.InvariantCulture));
         }
@@ -187,7 +233,14 @@ internal sealed class Bank(HttpClient http, int accounts)
     }
 
     private async Task<bool> WriteAsync(string transaction, int account, int balance) =>
-        (await SendAsync(HttpMethod.Put, $"{transaction}/kv/{Keyspace}/{KeyOf(account)}", $"{balance}", mediaType: "text/plain")).Status == 204;
+        (
+            await SendAsync(
+                HttpMethod.Put,
+                $"{transaction}/kv/{Keyspace}/{KeyOf(account)}",
+                $"{balance}",
+                mediaType: "text/plain"
+            )
+        ).Status == 204;
 
     private async Task<bool> WasCommittedAsync(string transaction)
     {
@@ -206,7 +259,13 @@ internal sealed class Bank(HttpClient http, int accounts)
         throw new InvalidOperationException($"nobody can say what became of {transaction}");
     }
 
-    private async Task<Answer> SendAsync(HttpMethod method, string path, string? body = null, string? idempotencyKey = null, string mediaType = "application/json")
+    private async Task<Answer> SendAsync(
+        HttpMethod method,
+        string path,
+        string? body = null,
+        string? idempotencyKey = null,
+        string mediaType = "application/json"
+    )
     {
         using var request = new HttpRequestMessage(method, path);
         if (body is not null)
@@ -217,7 +276,10 @@ internal sealed class Bank(HttpClient http, int accounts)
         {
             using var response = await http.SendAsync(request);
             var text = await response.Content.ReadAsStringAsync();
-            return new Answer((int)response.StatusCode, text.Length == 0 ? default : JsonDocument.Parse(text).RootElement);
+            return new Answer(
+                (int)response.StatusCode,
+                text.Length == 0 ? default : JsonDocument.Parse(text).RootElement
+            );
         }
         catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {
@@ -229,12 +291,14 @@ internal sealed class Bank(HttpClient http, int accounts)
 /// <summary>What the server said; status 0 when it said nothing.</summary>
 internal readonly record struct Answer(int Status, JsonElement Body)
 {
-    private string? Code => Body.ValueKind == JsonValueKind.Object && Body.TryGetProperty("code", out var code) ? code.GetString() : null;
+    private string? Code =>
+        Body.ValueKind == JsonValueKind.Object && Body.TryGetProperty("code", out var code) ? code.GetString() : null;
 
     public bool IsUnknown => Status is 0 or 500 or 504;
 
     /// <summary>The same request with the same key: what it did is done once.</summary>
-    public bool MayBeRepeated => IsUnknown || Status is 429 or 503 || Code is "txn_conflict" or "idempotency_in_progress";
+    public bool MayBeRepeated =>
+        IsUnknown || Status is 429 or 503 || Code is "txn_conflict" or "idempotency_in_progress";
 
     public void Require(params int[] statuses)
     {
@@ -254,5 +318,6 @@ internal sealed class Tally
 
     public void Count(ref int what) => Interlocked.Increment(ref what);
 
-    public override string ToString() => $"{Done} transfers, {Conflicts} run again, {Refused} not covered by the balance, {GivenUp} given up";
+    public override string ToString() =>
+        $"{Done} transfers, {Conflicts} run again, {Refused} not covered by the balance, {GivenUp} given up";
 }

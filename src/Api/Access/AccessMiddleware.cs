@@ -10,8 +10,8 @@ using Microsoft.Extensions.Primitives;
 namespace GrainDb.Api.Access;
 
 /// <summary>
-/// Admits a request only with an API key that has the <see cref="Permission"/> of its route. It runs after routing and before anything reads the request.
-/// A node that requires no keys does not have it.
+/// Admits a request only with an API key that has the <see cref="Permission"/> of its route. It runs after routing and
+/// before anything reads the request. A node that requires no keys does not have it.
 /// </summary>
 internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, ApiOptions options)
 {
@@ -20,19 +20,28 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
     private const string Realm = "realm=\"GrainDb\"";
 
     private static readonly Failure Unauthenticated = Failure.NotApplied(
-        ErrorCode.Unauthenticated, "The API key is missing, wrong, expired or revoked. Send it as Authorization: Bearer KEY. Where a browser asks, it is the password.");
+        ErrorCode.Unauthenticated,
+        "The API key is missing, wrong, expired or revoked. Send it as Authorization: Bearer KEY. "
+            + "Where a browser asks, it is the password."
+    );
 
     public async Task InvokeAsync(HttpContext context)
     {
         // Without a route the answer is 404 or 405, which every key may get.
-        var permission = context.GetEndpoint() is RouteEndpoint route ? route.Metadata.GetMetadata<Permission>() : Permission.ScopedReader;
+        var permission = context.GetEndpoint() is RouteEndpoint route
+            ? route.Metadata.GetMetadata<Permission>()
+            : Permission.ScopedReader;
         if (permission is { IsOpen: true })
         {
             await next(context);
             return;
         }
 
-        if (permission is { IsProbe: true } && options.HasOpenProbes && context.Request.Headers.Authorization.Count == 0)
+        if (
+            permission is { IsProbe: true }
+            && options.HasOpenProbes
+            && context.Request.Headers.Authorization.Count == 0
+        )
         {
             await ProbeAsync(context);
             return;
@@ -42,7 +51,9 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         var admitsStale = permission is { AdmitsStaleKeys: true };
         if (await AuthenticateAsync(context, isPage, admitsStale) is not { } caller)
         {
-            context.Response.Headers.WWWAuthenticate = isPage ? new StringValues([Bearer + Realm, Basic + Realm]) : Bearer + Realm;
+            context.Response.Headers.WWWAuthenticate = isPage
+                ? new StringValues([Bearer + Realm, Basic + Realm])
+                : Bearer + Realm;
             await ProblemMapper.WriteAsync(context, Unauthenticated);
             return;
         }
@@ -54,10 +65,12 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         }
 
         context.Features.Set(caller);
-        // Streams, long polls and slow uploads end with their key. A DELETE is none of them, and a key that revokes itself gets its answer.
-        await using var ending = admitsStale || HttpMethods.IsDelete(context.Request.Method)
-            ? default
-            : caller.Ended.UnsafeRegister(static state => ((HttpContext)state!).Abort(), context);
+        // Streams, long polls and slow uploads end with their key. A DELETE is none of them, and a key that revokes
+        // itself gets its answer.
+        await using var ending =
+            admitsStale || HttpMethods.IsDelete(context.Request.Method)
+                ? default
+                : caller.Ended.UnsafeRegister(static state => ((HttpContext)state!).Abort(), context);
         await next(context);
     }
 
@@ -66,11 +79,20 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         if (permission is null)
             return Failure.NotApplied(ErrorCode.Forbidden, "This route has no role, so no API key can use it.");
         if (caller.Key.Role < permission.Role)
-            return Failure.NotApplied(ErrorCode.Forbidden, $"This route needs an API key with the role {Permission.NameOf(permission.Role)}.");
+            return Failure.NotApplied(
+                ErrorCode.Forbidden,
+                $"This route needs an API key with the role {Permission.NameOf(permission.Role)}."
+            );
         if (caller.Key.Scopes is not null && !permission.AdmitsScopes)
-            return Failure.NotApplied(ErrorCode.Forbidden, "This route needs an API key that is not limited to keyspaces.");
+            return Failure.NotApplied(
+                ErrorCode.Forbidden,
+                "This route needs an API key that is not limited to keyspaces."
+            );
         return caller.Rate?.TryTake() == false
-            ? Failure.NotApplied(ErrorCode.RateLimited, $"The limit of this API key is {caller.Key.RequestsPerSecond} requests per second at each node.")
+            ? Failure.NotApplied(
+                ErrorCode.RateLimited,
+                $"The limit of this API key is {caller.Key.RequestsPerSecond} requests per second at each node."
+            )
             : null;
     }
 
@@ -78,12 +100,19 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
     {
         try
         {
-            return await callers.FindAsync(ReadSecret(context.Request.Headers.Authorization, isPage), admitsStale, context.RequestAborted);
+            return await callers.FindAsync(
+                ReadSecret(context.Request.Headers.Authorization, isPage),
+                admitsStale,
+                context.RequestAborted
+            );
         }
         catch (GrainDbException)
         {
             // The cause names nodes and ranges, and this client has proved nothing yet.
-            throw BadInput.Of(ErrorCode.Unavailable, "This node cannot check the API key now. Try again or use another node.");
+            throw BadInput.Of(
+                ErrorCode.Unavailable,
+                "This node cannot check the API key now. Try again or use another node."
+            );
         }
     }
 
@@ -94,7 +123,11 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
             return default;
         if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase))
             return header.AsMemory(Bearer.Length).TrimStart(' ');
-        if (!isPage || !header.StartsWith(Basic, StringComparison.OrdinalIgnoreCase) || !Base64.IsValid(header.AsSpan(Basic.Length)))
+        if (
+            !isPage
+            || !header.StartsWith(Basic, StringComparison.OrdinalIgnoreCase)
+            || !Base64.IsValid(header.AsSpan(Basic.Length))
+        )
             return default;
         var userAndPassword = Encoding.Latin1.GetString(Convert.FromBase64String(header[Basic.Length..]));
         return userAndPassword.AsMemory(userAndPassword.IndexOf(':', StringComparison.Ordinal) + 1).Trim();
@@ -109,7 +142,10 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
         }
         catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.Unavailable)
         {
-            throw BadInput.Of(ErrorCode.Unavailable, "This node is not ready. A request with an API key gets the reason.");
+            throw BadInput.Of(
+                ErrorCode.Unavailable,
+                "This node is not ready. A request with an API key gets the reason."
+            );
         }
     }
 }

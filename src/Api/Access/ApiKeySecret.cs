@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Access;
 namespace GrainDb.Api.Access;
 
 /// <summary>
-/// The text that the holder of an API key sends: <c>gdb_</c>, the key's id, <c>_</c>, and 256 random bits in hex. Nobody can guess those, so a fast hash
-/// without a salt protects the stored form.
+/// The text that the holder of an API key sends: <c>gdb_</c>, the key's id, <c>_</c>, and 256 random bits in hex.
+/// Nobody can guess those, so a fast hash without a salt protects the stored form.
 /// </summary>
 internal static class ApiKeySecret
 {
@@ -20,12 +20,24 @@ internal static class ApiKeySecret
     {
         var id = RandomNumberGenerator.GetHexString(IdLength, lowercase: true);
         var secret = $"{Prefix}{id}_{RandomNumberGenerator.GetHexString(RandomLength, lowercase: true)}";
-        return (new ApiKey(id, name, role, SHA256.HashData(Encoding.ASCII.GetBytes(secret)), RandomNumberGenerator.GetBytes(CursorKeyBytes), time.GetUtcNow()), secret);
+        return (
+            new ApiKey(
+                id,
+                name,
+                role,
+                SHA256.HashData(Encoding.ASCII.GetBytes(secret)),
+                RandomNumberGenerator.GetBytes(CursorKeyBytes),
+                time.GetUtcNow()
+            ),
+            secret
+        );
     }
 
     /// <summary>Returns the id in a secret; null if the text does not have the form of one.</summary>
     public static string? IdOf(ReadOnlySpan<char> text) =>
-        text.Length == Length && text.StartsWith(Prefix, StringComparison.Ordinal) ? text.Slice(Prefix.Length, IdLength).ToString() : null;
+        text.Length == Length && text.StartsWith(Prefix, StringComparison.Ordinal)
+            ? text.Slice(Prefix.Length, IdLength).ToString()
+            : null;
 
     public static bool Matches(ApiKey key, ReadOnlySpan<char> text)
     {

@@ -11,7 +11,8 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Access;
 
 /// <summary>
-/// The API key of a request, and the checks of its scopes. A handler checks before it looks anything up, so that a refusal does not tell what exists.
+/// The API key of a request, and the checks of its scopes. A handler checks before it looks anything up, so that a
+/// refusal does not tell what exists.
 /// </summary>
 internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, CancellationToken ended)
 {
@@ -26,8 +27,18 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     public RequestRate? Rate { get; } = key.RequestsPerSecond is { } limit ? new(limit, time) : null;
 
     /// <summary>The same for keys with the same scopes; null for a key without scopes.</summary>
-    public byte[]? ScopeDigest { get; } = key.Scopes is null ? null : SHA256.HashData(Encoding.ASCII.GetBytes(
-        string.Join(',', key.Scopes.Select(scope => $"{scope.Keyspace}:{Convert.ToHexString(scope.Prefix)}").Order(StringComparer.Ordinal))));
+    public byte[]? ScopeDigest { get; } =
+        key.Scopes is null
+            ? null
+            : SHA256.HashData(
+                Encoding.ASCII.GetBytes(
+                    string.Join(
+                        ',',
+                        key.Scopes.Select(scope => $"{scope.Keyspace}:{Convert.ToHexString(scope.Prefix)}")
+                            .Order(StringComparer.Ordinal)
+                    )
+                )
+            );
 
     /// <summary>Null if this node requires no keys.</summary>
     public static Caller? Of(HttpContext context) => context.Features.Get<Caller>();
@@ -35,7 +46,11 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     /// <summary>Names the caller as the writer of a version, unless some node could not read that.</summary>
     public KeyWrite Sign(KeyWrite write) => keys.RecordsWriters ? write with { Writer = _id } : write;
 
-    public TransactRequest Sign(TransactRequest request) => request with { Writes = [.. request.Writes.Select(each => each with { Write = Sign(each.Write) })] };
+    public TransactRequest Sign(TransactRequest request) =>
+        request with
+        {
+            Writes = [.. request.Writes.Select(each => each with { Write = Sign(each.Write) })],
+        };
 
     /// <summary>Whether the caller may learn that a keyspace exists.</summary>
     public bool Sees(string keyspace) => key.Scopes is null || HasScopeIn(key.Scopes, keyspace);
@@ -86,16 +101,23 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
         foreach (var check in request.Checks)
             Require(check.Keyspace, check.Key.Span, write: false);
         foreach (var read in request.Reads)
-            Require(read.Keyspace, read.Start.Span, write: false); // a key or a prefix: the route has no other intervals
+            // A key or a prefix: the route has no other intervals.
+            Require(read.Keyspace, read.Start.Span, write: false);
         foreach (var write in request.Writes)
             Require(write.Keyspace, write.Write.Key.Span, write: true);
     }
 
     /// <summary>
-    /// Removes the keys outside the scopes from a conflict. A scan of a hash-partitioned keyspace conflicts with every key that it passed, whatever its prefix.
+    /// Removes the keys outside the scopes from a conflict. A scan of a hash-partitioned keyspace conflicts with every
+    /// key that it passed, whatever its prefix.
     /// </summary>
     public Failure HideForeignKeys(Failure failure) =>
-        failure.Keys.Count == 0 ? failure : failure with { Keys = [.. failure.Keys.Where(named => Covers(named.Keyspace, named.Key.Span))] };
+        failure.Keys.Count == 0
+            ? failure
+            : failure with
+            {
+                Keys = [.. failure.Keys.Where(named => Covers(named.Keyspace, named.Key.Span))],
+            };
 
     public bool Owns(TransactionId transaction) => TransactionOwner.Owns(key.Id, transaction);
 
@@ -106,11 +128,19 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     }
 
     public static GrainDbException OutOfScope() =>
-        BadInput.Of(ErrorCode.Forbidden, "The request reaches outside the keyspaces and prefixes of its API key. A scan or a feed must stay within one prefix.");
+        BadInput.Of(
+            ErrorCode.Forbidden,
+            "The request reaches outside the keyspaces and prefixes of its API key. "
+                + "A scan or a feed must stay within one prefix."
+        );
 
-    private static bool HasScopeIn(IReadOnlyList<KeyScope> scopes, string keyspace) => scopes.Any(scope => scope.Keyspace == keyspace);
+    private static bool HasScopeIn(IReadOnlyList<KeyScope> scopes, string keyspace) =>
+        scopes.Any(scope => scope.Keyspace == keyspace);
 
     private static bool Contains(byte[] prefix, ScanQuery scan) =>
         scan.Start.Span.StartsWith(prefix)
-        && (ScanQuery.EndOfPrefix(prefix) is not { } limit || (scan.End is { } end && end.Span.SequenceCompareTo(limit.Span) <= 0));
+        && (
+            ScanQuery.EndOfPrefix(prefix) is not { } limit
+            || (scan.End is { } end && end.Span.SequenceCompareTo(limit.Span) <= 0)
+        );
 }

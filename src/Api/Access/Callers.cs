@@ -5,18 +5,23 @@ using GrainDb.Interfaces.Access;
 namespace GrainDb.Api.Access;
 
 /// <summary>
-/// The API keys that were used at this node. Ends the running requests of those that are revoked or expire. While the node's copy of the keys is stale, any key may
-/// be revoked, so all count as unknown.
+/// The API keys that were used at this node. Ends the running requests of those that are revoked or expire. While the
+/// node's copy of the keys is stale, any key may be revoked, so all count as unknown.
 /// </summary>
 internal sealed class Callers : IDisposable
 {
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a request waits for a stale copy to be refreshed. That has failed for long, so another node will answer sooner.</summary>
+    /// <summary>
+    /// How long a request waits for a stale copy to be refreshed. That has failed for long, so another node will answer
+    /// sooner.
+    /// </summary>
     private static readonly TimeSpan StalePatience = TimeSpan.FromSeconds(1);
 
     /// <summary>The sources are never disposed: they have no timers, and requests may still use their tokens.</summary>
-    private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(
+        StringComparer.Ordinal
+    );
 
     private readonly IApiKeyStore _keys;
     private readonly Func<TimeSpan> _maxAge;
@@ -34,8 +39,14 @@ internal sealed class Callers : IDisposable
     private bool IsStale => _keys.Age > _maxAge();
 
     /// <summary>Returns the caller who has this secret; null if it is wrong, expired or revoked.</summary>
-    /// <exception cref="Interfaces.Errors.GrainDbException">This node does not know the key or its copy is stale, and the meta range does not answer.</exception>
-    public async ValueTask<Caller?> FindAsync(ReadOnlyMemory<char> secret, bool admitsStale, CancellationToken cancellationToken)
+    /// <exception cref="Interfaces.Errors.GrainDbException">
+    /// This node does not know the key or its copy is stale, and the meta range does not answer.
+    /// </exception>
+    public async ValueTask<Caller?> FindAsync(
+        ReadOnlyMemory<char> secret,
+        bool admitsStale,
+        CancellationToken cancellationToken
+    )
     {
         if (ApiKeySecret.IdOf(secret.Span) is not { } id)
             return null;
@@ -44,7 +55,8 @@ internal sealed class Callers : IDisposable
         var key = _keys.Find(id);
         if (key is null)
         {
-            // Another node may just have created it. All requests share one refresh, so wrong keys cannot flood the meta range.
+            // Another node may just have created it. All requests share one refresh, so wrong keys cannot flood the
+            // meta range.
             await _keys.RefreshAsync(cancellationToken);
             key = _keys.Find(id);
         }

@@ -2,7 +2,10 @@ using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Api.Access;
 
-/// <summary>The API keys that a route admits. Every route has one as metadata (<see cref="RoutePermissions"/>); the last one counts.</summary>
+/// <summary>
+/// The API keys that a route admits. Every route has one as metadata (<see cref="RoutePermissions"/>); the last one
+/// counts.
+/// </summary>
 /// <param name="Role">The lowest role.</param>
 internal sealed record Permission(Role Role)
 {
@@ -21,19 +24,25 @@ internal sealed record Permission(Role Role)
     /// <summary>For the files of the console, which must load before it can ask for a key.</summary>
     public static readonly Permission Open = Manual with { IsOpen = true };
 
-    /// <summary>Whether keys with scopes pass too. The route's handler must then check everything that it touches with the <see cref="Caller"/>.</summary>
+    /// <summary>
+    /// Whether keys with scopes pass too. The route's handler must then check everything that it touches with the
+    /// <see cref="Caller"/>.
+    /// </summary>
     public bool AdmitsScopes { get; init; }
 
     /// <summary>
-    /// Whether a GET can have the key as the password of Basic authentication. A browser adds that password also to requests that a foreign page causes,
-    /// so no route with data or effects accepts it.
+    /// Whether a GET can have the key as the password of Basic authentication. A browser adds that password also to
+    /// requests that a foreign page causes, so no route with data or effects accepts it.
     /// </summary>
     public bool IsPage { get; init; }
 
     /// <summary>Whether <see cref="ApiOptions.HasOpenProbes"/> opens the route.</summary>
     public bool IsProbe { get; init; }
 
-    /// <summary>Whether the route accepts known keys beyond <see cref="ApiOptions.MaxKeyAge"/>. For routes that have no data, and must show the outage.</summary>
+    /// <summary>
+    /// Whether the route accepts known keys beyond <see cref="ApiOptions.MaxKeyAge"/>. For routes that have no data,
+    /// and must show the outage.
+    /// </summary>
     public bool AdmitsStaleKeys { get; init; }
 
     /// <summary>Whether the route needs no key at all.</summary>

@@ -1,6 +1,9 @@
 namespace GrainDb.Api.Access;
 
-/// <summary>A token bucket that holds the requests of one second. Unlike the framework's, it needs no timer and follows a <see cref="TimeProvider"/>.</summary>
+/// <summary>
+/// A token bucket that holds the requests of one second. Unlike the framework's, it needs no timer and follows a
+/// <see cref="TimeProvider"/>.
+/// </summary>
 internal sealed class RequestRate(int perSecond, TimeProvider time)
 {
     private readonly Lock _lock = new();

@@ -10,11 +10,18 @@ internal static class RoutePermissions
     public static TBuilder Needs<TBuilder>(this TBuilder routes, Permission permission)
         where TBuilder : IEndpointConventionBuilder => routes.WithMetadata(permission);
 
-    /// <summary>Returns a group in which GET and HEAD need <paramref name="read"/> and other methods <paramref name="write"/>, unless a route says otherwise.</summary>
+    /// <summary>
+    /// Returns a group in which GET and HEAD need <paramref name="read"/> and other methods <paramref name="write"/>,
+    /// unless a route says otherwise.
+    /// </summary>
     public static RouteGroupBuilder Needing(this IEndpointRouteBuilder routes, Permission read, Permission write)
     {
         var group = routes.MapGroup("");
-        ((IEndpointConventionBuilder)group).Add(route => route.Metadata.Add(route.Metadata.OfType<HttpMethodMetadata>().Single().HttpMethods.All(IsRead) ? read : write));
+        ((IEndpointConventionBuilder)group).Add(route =>
+            route.Metadata.Add(
+                route.Metadata.OfType<HttpMethodMetadata>().Single().HttpMethods.All(IsRead) ? read : write
+            )
+        );
         return group;
     }
 
@@ -23,8 +30,13 @@ internal static class RoutePermissions
     /// <exception cref="InvalidOperationException">A route has no permission.</exception>
     public static void RequirePermissions(this IEndpointRouteBuilder routes)
     {
-        var without = routes.DataSources.SelectMany(source => source.Endpoints).Where(route => route.Metadata.GetMetadata<Permission>() is null).ToList();
+        var without = routes
+            .DataSources.SelectMany(source => source.Endpoints)
+            .Where(route => route.Metadata.GetMetadata<Permission>() is null)
+            .ToList();
         if (without.Count > 0)
-            throw new InvalidOperationException($"These routes have no role; give them one with {nameof(Needs)}: {string.Join(", ", without)}");
+            throw new InvalidOperationException(
+                $"These routes have no role; give them one with {nameof(Needs)}: {string.Join(", ", without)}"
+            );
     }
 }

@@ -5,8 +5,9 @@ using GrainDb.Api.Requests;
 namespace GrainDb.Api.Access;
 
 /// <summary>
-/// Encrypts the scan cursors of API keys with scopes. A cursor contains the key at which the scan goes on. In a hash-partitioned keyspace that can be any key,
-/// also one outside the scope. The text is base64url of nonce, tag and ciphertext of AES-GCM.
+/// Encrypts the scan cursors of API keys with scopes. A cursor contains the key at which the scan goes on. In a
+/// hash-partitioned keyspace that can be any key, also one outside the scope. The text is base64url of nonce, tag and
+/// ciphertext of AES-GCM.
 /// </summary>
 internal static class SealedCursor
 {

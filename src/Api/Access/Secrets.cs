@@ -8,6 +8,10 @@ internal static partial class Secrets
     /// <summary>Hides secrets that a client sent in a wrong place, such as a path or a malformed header.</summary>
     public static string Redact(string text) => Pattern.Replace(text, "***");
 
-    [GeneratedRegex("gdb_[0-9a-f]{16}_[0-9a-f]+|gdbjoin_[A-Za-z0-9_.:+/=%-]{8,}|[Bb]asic [A-Za-z0-9+/=]{32,}", RegexOptions.None, Timeout.Infinite)]
+    [GeneratedRegex(
+        "gdb_[0-9a-f]{16}_[0-9a-f]+|gdbjoin_[A-Za-z0-9_.:+/=%-]{8,}|[Bb]asic [A-Za-z0-9+/=]{32,}",
+        RegexOptions.None,
+        Timeout.Infinite
+    )]
     private static partial Regex Pattern { get; }
 }

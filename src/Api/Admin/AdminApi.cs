@@ -30,12 +30,23 @@ public sealed record EffectiveSettings(IReadOnlyDictionary<string, string> Setti
 
 internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
 {
-    /// <summary>Ranges that write a checkpoint at the same time. Few, because checkpoints compete with commits for the disk.</summary>
+    /// <summary>
+    /// Ranges that write a checkpoint at the same time. Few, because checkpoints compete with commits for the disk.
+    /// </summary>
     private const int MaxParallelCheckpoints = 4;
 
     private const string Redacted = "***";
 
-    private static readonly string[] SecretWords = ["password", "pwd", "secret", "token", "apikey", "api-key", "credential"];
+    private static readonly string[] SecretWords =
+    [
+        "password",
+        "pwd",
+        "secret",
+        "token",
+        "apikey",
+        "api-key",
+        "credential",
+    ];
 
     public async Task<Accepted<GarbageCollected>> CollectGarbageAsync(HttpContext context)
     {
@@ -52,7 +63,11 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
         var ranges = await cluster.GetRangesAsync(keyspace: null, unhealthyOnly: false, deadline.Token);
         var awake = ranges.Where(range => !range.Replicas.All(replica => replica.State == ReplicaState.Idle)).ToList();
         var failed = new List<CheckpointFailure>();
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = MaxParallelCheckpoints, CancellationToken = deadline.Token };
+        var parallel = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = MaxParallelCheckpoints,
+            CancellationToken = deadline.Token,
+        };
         await Parallel.ForEachAsync(awake, parallel, async (range, token) =>
         {
             try
@@ -61,13 +76,20 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
             }
             catch (GrainDbException exception)
             {
-                var failure = new CheckpointFailure(range.Descriptor.Id.Value, Errors.ErrorTable.Of(exception.Failure.Code).Name, exception.Failure.Detail);
+                var failure = new CheckpointFailure(
+                    range.Descriptor.Id.Value,
+                    Errors.ErrorTable.Of(exception.Failure.Code).Name,
+                    exception.Failure.Detail
+                );
                 lock (failed)
                     failed.Add(failure);
             }
         });
         failed.Sort((left, right) => left.Range.CompareTo(right.Range));
-        return TypedResults.Accepted((string?)null, new ClusterCheckpointed(awake.Count - failed.Count, ranges.Count - awake.Count, failed));
+        return TypedResults.Accepted(
+            (string?)null,
+            new ClusterCheckpointed(awake.Count - failed.Count, ranges.Count - awake.Count, failed)
+        );
     }
 
     public Ok<EffectiveSettings> GetConfiguration(HttpContext context)
@@ -79,9 +101,11 @@ internal sealed class AdminApi(IClusterView cluster, ApiOptions options)
         return TypedResults.Ok(new EffectiveSettings(settings));
     }
 
-    private static bool IsSecret(string name) => Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+    private static bool IsSecret(string name) =>
+        Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
     // A connection string can contain a password.
     private static bool HoldsSecret(string value) =>
-        value.Contains("password=", StringComparison.OrdinalIgnoreCase) || value.Contains("pwd=", StringComparison.OrdinalIgnoreCase);
+        value.Contains("password=", StringComparison.OrdinalIgnoreCase)
+        || value.Contains("pwd=", StringComparison.OrdinalIgnoreCase);
 }

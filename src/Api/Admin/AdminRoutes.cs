@@ -12,19 +12,37 @@ internal static class AdminRoutes
     public static void MapAdmin(this IEndpointRouteBuilder routes, AdminApi api)
     {
         var group = routes.MapGroup("/v1/admin").WithTags("Administration");
-        group.MapPost("/gc", (Delegate)api.CollectGarbageAsync).WithName("collectGarbage").Needs(Permission.Operator)
+        group
+            .MapPost("/gc", (Delegate)api.CollectGarbageAsync)
+            .WithName("collectGarbage")
+            .Needs(Permission.Operator)
             .WithSummary("Collect old versions now")
-            .WithDescription("Removes versions that are older than their keyspace's retention now, instead of at the next scheduled time.")
+            .WithDescription(
+                "Removes versions that are older than their keyspace's retention now, "
+                    + "instead of at the next scheduled time."
+            )
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
             .WithAnswer(StatusCodes.Status202Accepted, "The versions are removed.", typeof(GarbageCollected))
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
-        group.MapPost("/checkpoint", (Delegate)api.CheckpointAsync).WithName("checkpointCluster").Needs(Permission.Operator)
-            .WithSummary("Write all checkpoints").WithDescription("Writes a checkpoint of every range that is in memory.")
+        group
+            .MapPost("/checkpoint", (Delegate)api.CheckpointAsync)
+            .WithName("checkpointCluster")
+            .Needs(Permission.Operator)
+            .WithSummary("Write all checkpoints")
+            .WithDescription("Writes a checkpoint of every range that is in memory.")
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
-            .WithAnswer(StatusCodes.Status202Accepted, "The numbers of written checkpoints and idle ranges, and the failures.", typeof(ClusterCheckpointed))
+            .WithAnswer(
+                StatusCodes.Status202Accepted,
+                "The numbers of written checkpoints and idle ranges, and the failures.",
+                typeof(ClusterCheckpointed)
+            )
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
-        group.MapGet("/config", (Delegate)api.GetConfiguration).WithName("getConfiguration").Needs(Permission.Operator)
-            .WithSummary("Get the settings").WithDescription("The current settings of this node. Secrets are redacted.")
+        group
+            .MapGet("/config", (Delegate)api.GetConfiguration)
+            .WithName("getConfiguration")
+            .Needs(Permission.Operator)
+            .WithSummary("Get the settings")
+            .WithDescription("The current settings of this node. Secrets are redacted.")
             .WithAnswer(StatusCodes.Status200OK, "The settings.", typeof(EffectiveSettings));
     }
 }

@@ -32,7 +32,10 @@ internal sealed record ApiKeyScope
     [Description("Required. The keyspace, which need not exist yet.")]
     public string? Name { get; init; }
 
-    [Description("Only the keys that begin with this text; at most 256 bytes."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [
+        Description("Only the keys that begin with this text; at most 256 bytes."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
     public string? Prefix { get; init; }
 
     [Description("The prefix as base64url."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -44,14 +47,32 @@ internal sealed record ApiKeyScope
         : new() { Name = scope.Keyspace, Prefix64 = Base64Url.EncodeToString(scope.Prefix) };
 }
 
-internal sealed record ApiKeyView(string Id, string Name, string Role, IReadOnlyList<ApiKeyScope>? Keyspaces, string CreatedAt, string? ExpiresAt, int? RequestsPerSecond)
+internal sealed record ApiKeyView(
+    string Id,
+    string Name,
+    string Role,
+    IReadOnlyList<ApiKeyScope>? Keyspaces,
+    string CreatedAt,
+    string? ExpiresAt,
+    int? RequestsPerSecond
+)
 {
-    [Description("The secret. Only the answer that creates the key has it."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [
+        Description("The secret. Only the answer that creates the key has it."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
     public string? Key { get; init; }
 
-    public static ApiKeyView Of(ApiKey key) => new(
-        key.Id, key.Name, Permission.NameOf(key.Role), key.Scopes?.Select(ApiKeyScope.Of).ToList(), Rfc3339.Format(key.CreatedAt),
-        key.ExpiresAt is { } end ? Rfc3339.Format(end) : null, key.RequestsPerSecond);
+    public static ApiKeyView Of(ApiKey key) =>
+        new(
+            key.Id,
+            key.Name,
+            Permission.NameOf(key.Role),
+            key.Scopes?.Select(ApiKeyScope.Of).ToList(),
+            Rfc3339.Format(key.CreatedAt),
+            key.ExpiresAt is { } end ? Rfc3339.Format(end) : null,
+            key.RequestsPerSecond
+        );
 }
 
 internal sealed record ApiKeyList(IReadOnlyList<ApiKeyView> Keys);
@@ -60,6 +81,7 @@ internal sealed record ApiKeyList(IReadOnlyList<ApiKeyView> Keys);
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(ApiKeyBody))]
 internal sealed partial class ApiKeyJson : JsonSerializerContext;

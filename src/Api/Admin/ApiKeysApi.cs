@@ -18,12 +18,21 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
     public async Task<Created<ApiKeyView>> CreateAsync(HttpContext context)
     {
         QueryParameters.Read(context);
-        IdempotencyKey.Refuse(context.Request.Headers, "the database does not store the secret, so it cannot repeat the answer.");
-        var (key, secret) = ApiKeyBinder.Bind(await JsonBody.ReadAsync(context, ApiKeyJson.Default.ApiKeyBody, MaxBodyBytes), time);
+        IdempotencyKey.Refuse(
+            context.Request.Headers,
+            "the database does not store the secret, so it cannot repeat the answer."
+        );
+        var (key, secret) = ApiKeyBinder.Bind(
+            await JsonBody.ReadAsync(context, ApiKeyJson.Default.ApiKeyBody, MaxBodyBytes),
+            time
+        );
         using var deadline = Deadline.Start(context);
         AuditMiddleware.Describe(context, Describe(key));
         if (!await keys.TryAddAsync(key, unless: stored => stored.Count >= MaxKeys, deadline.Token))
-            throw BadInput.Request($"The database has {MaxKeys} API keys, which is the limit. Revoke those that have expired or are not used.");
+            throw BadInput.Request(
+                $"The database has {MaxKeys} API keys, which is the limit. "
+                    + "Revoke those that have expired or are not used."
+            );
         context.Response.Headers.CacheControl = Caching.NotStored;
         return TypedResults.Created((string?)null, ApiKeyView.Of(key) with { Key = secret });
     }
@@ -32,7 +41,11 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
-        return TypedResults.Ok(new ApiKeyList([.. (await keys.RefreshAsync(deadline.Token)).OrderBy(key => key.CreatedAt).Select(ApiKeyView.Of)]));
+        return TypedResults.Ok(
+            new ApiKeyList([
+                .. (await keys.RefreshAsync(deadline.Token)).OrderBy(key => key.CreatedAt).Select(ApiKeyView.Of),
+            ])
+        );
     }
 
     public async Task<NoContent> RevokeAsync(string id, HttpContext context)
@@ -40,12 +53,17 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
         // The error does not repeat the id, because people confuse it with the secret.
-        var key = await keys.RemoveAsync(id, deadline.Token) ?? throw BadInput.Of(ErrorCode.ApiKeyNotFound, "No API key has this id. An id is the 16 hex digits after gdb_.");
+        var key = await keys.RemoveAsync(id, deadline.Token)
+            ?? throw BadInput.Of(
+                ErrorCode.ApiKeyNotFound,
+                "No API key has this id. An id is the 16 hex digits after gdb_."
+            );
         AuditMiddleware.Describe(context, Describe(key));
         return TypedResults.NoContent();
     }
 
     /// <summary>Describes a key for the audit log.</summary>
     public static string Describe(ApiKey key) =>
-        $"{Permission.NameOf(key.Role)} {key.Id} ({key.Name})" + (key.Scopes is null ? "" : $" in {string.Join(", ", key.Scopes.Select(scope => scope.Keyspace).Distinct())}");
+        $"{Permission.NameOf(key.Role)} {key.Id} ({key.Name})"
+        + (key.Scopes is null ? "" : $" in {string.Join(", ", key.Scopes.Select(scope => scope.Keyspace).Distinct())}");
 }

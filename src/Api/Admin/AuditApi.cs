@@ -17,12 +17,17 @@ internal sealed record AuditView(
     [property: Description("The IP address of the connection.")] string? Address,
     [property: Description("The id of the operation in this document.")] string Action,
     [property: Description("The path of the request.")] string Target,
-    [property: Description("The status of the answer; null while the act runs, and if its node died meanwhile.")] int? Status,
-    string? Detail);
+    [property: Description("The status of the answer; null while the act runs, and if its node died meanwhile.")]
+        int? Status,
+    string? Detail
+);
 
 internal sealed record AuditPage(IReadOnlyList<AuditView> Entries)
 {
-    [Description("For the next page; absent on the last one."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [
+        Description("For the next page; absent on the last one."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
     public string? Cursor { get; init; }
 }
 
@@ -38,10 +43,28 @@ internal sealed class AuditApi(IAuditLog log)
         if (cursor is not null && (cursor.Length != AuditEntry.IdLength || !cursor.All(char.IsAsciiHexDigitLower)))
             throw BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
         var limit = query.Integer("limit", DefaultLimit, 1, MaxLimit);
-        var entries = await log.ListAsync(cursor, limit, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted);
-        return TypedResults.Ok(new AuditPage([.. entries.Select(ViewOf)]) { Cursor = entries.Count == limit ? entries[^1].Id : null });
+        var entries = await log.ListAsync(
+            cursor,
+            limit,
+            KeyRequest.ReadTimeout(context.Request.Headers),
+            context.RequestAborted
+        );
+        return TypedResults.Ok(
+            new AuditPage([.. entries.Select(ViewOf)]) { Cursor = entries.Count == limit ? entries[^1].Id : null }
+        );
     }
 
     private static AuditView ViewOf(AuditEntry entry) =>
-        new(entry.Id, Rfc3339.Format(entry.At), entry.Node, entry.KeyId, entry.KeyName, entry.Address, entry.Action, entry.Target, entry.Status, entry.Detail);
+        new(
+            entry.Id,
+            Rfc3339.Format(entry.At),
+            entry.Node,
+            entry.KeyId,
+            entry.KeyName,
+            entry.Address,
+            entry.Action,
+            entry.Target,
+            entry.Status,
+            entry.Detail
+        );
 }

@@ -9,8 +9,13 @@ namespace GrainDb.Api.Admin;
 
 internal sealed record CallerView(
     [property: Description("Name of the API key; null if this node requires no keys.")] string? Name,
-    [property: Description("reader, writer, operator or admin. If this node requires no keys, every caller is an admin.")] string Role,
-    [property: Description("The scopes of the API key; null if it can use all data.")] IReadOnlyList<ApiKeyScope>? Keyspaces);
+    [property: Description(
+        "reader, writer, operator or admin. If this node requires no keys, every caller is an admin."
+    )]
+        string Role,
+    [property: Description("The scopes of the API key; null if it can use all data.")]
+        IReadOnlyList<ApiKeyScope>? Keyspaces
+);
 
 /// <summary>Tells callers what they may do.</summary>
 internal static class CallerApi
@@ -19,6 +24,12 @@ internal static class CallerApi
     {
         QueryParameters.Read(context);
         var key = Caller.Of(context)?.Key;
-        return TypedResults.Ok(new CallerView(key?.Name, Permission.NameOf(key?.Role ?? Role.Admin), key?.Scopes?.Select(ApiKeyScope.Of).ToList()));
+        return TypedResults.Ok(
+            new CallerView(
+                key?.Name,
+                Permission.NameOf(key?.Role ?? Role.Admin),
+                key?.Scopes?.Select(ApiKeyScope.Of).ToList()
+            )
+        );
     }
 }

@@ -16,10 +16,14 @@ internal sealed record JoinTokenBody
 
 internal sealed record JoinTokenView(string Id, string Name, string CreatedAt, string ExpiresAt)
 {
-    [Description("The secret. Only the answer that creates the token has it."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [
+        Description("The secret. Only the answer that creates the token has it."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
     public string? Token { get; init; }
 
-    public static JoinTokenView Of(JoinTokenInfo token) => new(token.Id, token.Name, Rfc3339.Format(token.CreatedAt), Rfc3339.Format(token.ExpiresAt));
+    public static JoinTokenView Of(JoinTokenInfo token) =>
+        new(token.Id, token.Name, Rfc3339.Format(token.CreatedAt), Rfc3339.Format(token.ExpiresAt));
 }
 
 internal sealed record JoinTokenList(IReadOnlyList<JoinTokenView> Tokens);
@@ -28,6 +32,7 @@ internal sealed record JoinTokenList(IReadOnlyList<JoinTokenView> Tokens);
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(JoinTokenBody))]
 internal sealed partial class JoinTokenJson : JsonSerializerContext;

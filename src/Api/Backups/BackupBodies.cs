@@ -6,13 +6,18 @@ namespace GrainDb.Api.Backups;
 /// <summary>The body of <c>POST /v1/admin/backups</c>.</summary>
 internal sealed record BackupBody
 {
-    [Description("Name of the new backup, not a path: 1 to 100 of a-z A-Z 0-9 - _ . beginning with a letter or digit. The present time by default.")]
+    [Description(
+        "Name of the new backup, not a path: 1 to 100 of a-z A-Z 0-9 - _ . beginning with a letter or digit. "
+            + "The present time by default."
+    )]
     public string? To { get; init; }
 
     [Description("Whether old versions are saved too, so that earlier moments can be restored. True by default.")]
     public bool? History { get; init; }
 
-    [Description("Name of an earlier backup. The new one has only the changes since then, where the retention still has them.")]
+    [Description(
+        "Name of an earlier backup. The new one has only the changes since then, where the retention still has them."
+    )]
     public string? Since { get; init; }
 }
 
@@ -36,7 +41,8 @@ internal sealed record RestoreBody
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(BackupBody))]
 [JsonSerializable(typeof(RestoreBody))]
 internal sealed partial class BackupJson : JsonSerializerContext;

@@ -19,7 +19,10 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         var body = JsonBody.Parse(bytes, BackupJson.Default.BackupBody);
         var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), "POST /v1/admin", "backups", bytes);
         using var deadline = Deadline.Start(context);
-        return Accepted(context, await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), stamp, deadline.Token));
+        return Accepted(
+            context,
+            await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), stamp, deadline.Token)
+        );
     }
 
     public async Task<Accepted<BackupJob>> RestoreAsync(HttpContext context)
@@ -31,9 +34,19 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         var from = body.From ?? throw BadInput.Request("from is missing; it is the name of a backup.");
         var at = Timestamp.Zero;
         if (body.At is { } text && (!AsOf.TryParse(text, out at) || at.IsZero))
-            throw BadInput.Request($"at is '{QueryParameters.Shorten(text)}'; it must be a timestamp of 16 hex digits above 0, or an RFC 3339 time with its offset.");
+            throw BadInput.Request(
+                $"at is '{QueryParameters.Shorten(text)}'; it must be a timestamp of 16 hex digits above 0, "
+                    + "or an RFC 3339 time with its offset."
+            );
         using var deadline = Deadline.Start(context);
-        return Accepted(context, await backups.BeginRestoreAsync(new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)), stamp, deadline.Token));
+        return Accepted(
+            context,
+            await backups.BeginRestoreAsync(
+                new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)),
+                stamp,
+                deadline.Token
+            )
+        );
     }
 
     public async Task<Ok<BackupList>> ListAsync(HttpContext context)
@@ -57,9 +70,10 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         return TypedResults.Ok(await backups.CancelAsync(id, deadline.Token) ?? throw NotFound(id));
     }
 
-    private static string? CheckKeyspace(string member, string? name) => name is null || KeyspaceName.IsValid(name)
-        ? name
-        : throw BadInput.Request($"{member} is '{QueryParameters.Shorten(name)}'; it must be {KeyspaceName.Rule}.");
+    private static string? CheckKeyspace(string member, string? name) =>
+        name is null || KeyspaceName.IsValid(name)
+            ? name
+            : throw BadInput.Request($"{member} is '{QueryParameters.Shorten(name)}'; it must be {KeyspaceName.Rule}.");
 
     private static Accepted<BackupJob> Accepted(HttpContext context, BegunJob begun)
     {
@@ -67,5 +81,9 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         return TypedResults.Accepted($"/v1/admin/backups/jobs/{begun.Job.Id}", begun.Job);
     }
 
-    private static GrainDbException NotFound(string id) => BadInput.Of(ErrorCode.BackupNotFound, $"There is no job '{QueryParameters.Shorten(id)}', or it ended long ago.");
+    private static GrainDbException NotFound(string id) =>
+        BadInput.Of(
+            ErrorCode.BackupNotFound,
+            $"There is no job '{QueryParameters.Shorten(id)}', or it ended long ago."
+        );
 }

@@ -8,7 +8,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace GrainDb.Api.Changes;
 
-/// <summary>Writes server-sent events (<c>text/event-stream</c>, WHATWG HTML, 9.2). Every event is one line of data.</summary>
+/// <summary>
+/// Writes server-sent events (<c>text/event-stream</c>, WHATWG HTML, 9.2). Every event is one line of data.
+/// </summary>
 internal sealed class EventStream : IDisposable
 {
     public const string MediaType = "text/event-stream";
@@ -54,10 +56,13 @@ internal sealed class EventStream : IDisposable
     }
 
     /// <summary>Ends the stream with comments that say why, and from which cursor to continue.</summary>
-    public void WriteEnd(string why, FeedPosition position) => Write($": {why}\n: cursor={FeedCursor.Format(_hash, position)}\n\n");
+    public void WriteEnd(string why, FeedPosition position) =>
+        Write($": {why}\n: cursor={FeedCursor.Format(_hash, position)}\n\n");
 
     /// <summary>Sends the written events.</summary>
-    /// <returns>False if the reader did not read them within <paramref name="patience"/>. Then end the stream.</returns>
+    /// <returns>
+    /// False if the reader did not read them within <paramref name="patience"/>. Then end the stream.
+    /// </returns>
     public async Task<bool> TryFlushAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
         // Never cancel the flush: that would close the connection, and the last comments could not be sent.
@@ -76,7 +81,8 @@ internal sealed class EventStream : IDisposable
 
     public void Dispose() => _json.Dispose();
 
-    private void Begin(FeedPosition position, string name) => Write($"id: {FeedCursor.Format(_hash, position)}\nevent: {name}\ndata: ");
+    private void Begin(FeedPosition position, string name) =>
+        Write($"id: {FeedCursor.Format(_hash, position)}\nevent: {name}\ndata: ");
 
     private void End()
     {

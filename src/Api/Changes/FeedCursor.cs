@@ -9,7 +9,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Changes;
 
 /// <summary>
-/// A position in the feed of a keyspace and prefix, as text. It is the <see cref="OpaqueText"/> of these fields, big-endian:
+/// A position in the feed of a keyspace and prefix, as text. It is the <see cref="OpaqueText"/> of these fields,
+/// big-endian:
 /// <code>
 /// offset  bytes  field
 ///      0      1  version, 1
@@ -54,19 +55,32 @@ internal static class FeedCursor
         else if (OpaqueText.TryParse(text, Length, Length, out var body) && body[0] == Version)
             position = Read(body, hash);
         else
-            throw BadInput.Request($"{name} is '{QueryParameters.Shorten(text)}'; it must be a cursor of this feed, a timestamp of 16 hex digits, or an RFC "
-                + "3339 time with its offset (write + as %2B).");
+            throw BadInput.Request(
+                $"{name} is '{QueryParameters.Shorten(text)}'; it must be a cursor of this feed, "
+                    + "a timestamp of 16 hex digits, or an RFC 3339 time with its offset (write + as %2B)."
+            );
         return AsOf.IsInFuture(position.Timestamp, time)
-            ? throw BadInput.Request($"{name} is '{QueryParameters.Shorten(text)}', which is in the future; it must not be after the present.")
+            ? throw BadInput.Request(
+                $"{name} is '{QueryParameters.Shorten(text)}', which is in the future; "
+                    + "it must not be after the present."
+            )
             : position;
     }
 
     private static FeedPosition Read(ReadOnlySpan<byte> body, ulong hash)
     {
         if (BinaryPrimitives.ReadUInt64BigEndian(body[1..]) != hash)
-            throw BadInput.Request("The cursor belongs to another feed. Use it only with the keyspace and prefix of the request that returned it.");
+            throw BadInput.Request(
+                "The cursor belongs to another feed. "
+                    + "Use it only with the keyspace and prefix of the request that returned it."
+            );
         var position = new FeedPosition(
-            new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(body[9..])), BinaryPrimitives.ReadInt32BigEndian(body[17..]), BinaryPrimitives.ReadInt64BigEndian(body[21..]));
-        return position.Delivered >= 0 ? position : throw BadInput.Request("The cursor is invalid; use one that this feed returned.");
+            new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
+            BinaryPrimitives.ReadInt32BigEndian(body[17..]),
+            BinaryPrimitives.ReadInt64BigEndian(body[21..])
+        );
+        return position.Delivered >= 0
+            ? position
+            : throw BadInput.Request("The cursor is invalid; use one that this feed returned.");
     }
 }

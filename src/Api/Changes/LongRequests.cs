@@ -7,9 +7,12 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Changes;
 
 /// <summary>
-/// Serves requests that can last for hours or days, like streams of events. They do not count as operations, and have a limit of their own.
-/// <para>A browser's <c>EventSource</c> never reconnects after an answer other than 200. So a stream that cannot start, because there are too many
-/// or a range has no leader, tries again within its time limit (<c>GrainDb-Timeout</c>).</para>
+/// Serves requests that can last for hours or days, like streams of events. They do not count as operations, and have a
+/// limit of their own.
+/// <para>
+/// A browser's <c>EventSource</c> never reconnects after an answer other than 200. So a stream that cannot start,
+/// because there are too many or a range has no leader, tries again within its time limit (<c>GrainDb-Timeout</c>).
+/// </para>
 /// </summary>
 internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimeProvider time)
 {
@@ -18,7 +21,11 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
 
     private int _running;
 
-    public async Task ServeAsync(HttpContext context, bool isStream, Func<TimeSpan, CancellationToken, Task<Failure?>> serve)
+    public async Task ServeAsync(
+        HttpContext context,
+        bool isStream,
+        Func<TimeSpan, CancellationToken, Task<Failure?>> serve
+    )
     {
         var began = time.GetTimestamp();
         var budget = KeyRequest.ReadTimeout(context.Request.Headers);
@@ -40,7 +47,8 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
 
         if (isTemporary && stop.HasBegun)
         {
-            // Answer with a stream that ends at once instead of an error, so that the reader reconnects, to another node.
+            // Answer with a stream that ends at once instead of an error, so that the reader reconnects, to another
+            // node.
             EventStream.SetHeaders(context.Response);
             await context.Response.WriteAsync(": this node is stopping\n\n", context.RequestAborted);
         }
@@ -50,7 +58,12 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
         }
     }
 
-    private async Task<Failure?> TryAsync(HttpContext context, TimeSpan left, Func<TimeSpan, CancellationToken, Task<Failure?>> serve, CancellationToken ending)
+    private async Task<Failure?> TryAsync(
+        HttpContext context,
+        TimeSpan left,
+        Func<TimeSpan, CancellationToken, Task<Failure?>> serve,
+        CancellationToken ending
+    )
     {
         try
         {
@@ -60,9 +73,13 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
         {
             return exception.Failure;
         }
-        catch (OperationCanceledException) when (stop.HasBegun && !context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (stop.HasBegun && !context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
         {
-            return Failure.NotApplied(ErrorCode.Unavailable, "This node is stopping. Send the request to another node.");
+            return Failure.NotApplied(
+                ErrorCode.Unavailable,
+                "This node is stopping. Send the request to another node."
+            );
         }
         finally
         {
@@ -70,9 +87,12 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
         }
     }
 
-    private Failure Overloaded() => Failure.NotApplied(
-        ErrorCode.Overloaded, $"This node already serves {limit} {kind}, which is its limit. Try again later or use another node.") with
-    {
-        RetryAfter = TimeSpan.FromSeconds(1),
-    };
+    private Failure Overloaded() =>
+        Failure.NotApplied(
+            ErrorCode.Overloaded,
+            $"This node already serves {limit} {kind}, which is its limit. Try again later or use another node."
+        ) with
+        {
+            RetryAfter = TimeSpan.FromSeconds(1),
+        };
 }

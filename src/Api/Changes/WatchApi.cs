@@ -10,10 +10,15 @@ namespace GrainDb.Api.Changes;
 /// <summary>Returns the changes of a keyspace, as a stream of events or to a long poll.</summary>
 internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop stop, TimeProvider time)
 {
-    /// <summary>How long to wait for changes before a progress event. The feed needs some time more to learn its progress.</summary>
+    /// <summary>
+    /// How long to wait for changes before a progress event. The feed needs some time more to learn its progress.
+    /// </summary>
     private static readonly TimeSpan IdleInterval = ChangeLimits.ProgressInterval - TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a reader can read nothing before the node ends its stream. Shorter than the time for which ranges keep versions for the feed.</summary>
+    /// <summary>
+    /// How long a reader can read nothing before the node ends its stream. Shorter than the time for which ranges keep
+    /// versions for the feed.
+    /// </summary>
     private static readonly TimeSpan SlowReaderPatience = TimeSpan.FromSeconds(20);
 
     private readonly LongRequests _requests = new(options.MaxConcurrentWatches, "change feeds", stop, time);
@@ -21,14 +26,26 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
     public Task GetAsync(HttpContext context)
     {
         var request = WatchRequest.Read(context, time);
-        return _requests.ServeAsync(context, isStream: request.Wait is null, (left, ending) => ServeAsync(context, request, left, ending));
+        return _requests.ServeAsync(context, isStream: request.Wait is null, (left, ending) =>
+            ServeAsync(context, request, left, ending)
+        );
     }
 
     /// <returns>Why it wrote no answer; null when it did.</returns>
-    private async Task<Failure?> ServeAsync(HttpContext context, WatchRequest request, TimeSpan left, CancellationToken ending)
+    private async Task<Failure?> ServeAsync(
+        HttpContext context,
+        WatchRequest request,
+        TimeSpan left,
+        CancellationToken ending
+    )
     {
         var isHead = HeadMiddleware.IsHead(context);
-        var query = new ChangeFeedQuery(request.Keyspace, request.Prefix, request.From, IsConnected: request.Wait is null && !isHead);
+        var query = new ChangeFeedQuery(
+            request.Keyspace,
+            request.Prefix,
+            request.From,
+            IsConnected: request.Wait is null && !isHead
+        );
         var opening = await feed.OpenAsync(query, left, ending);
         if (opening.Stream is not { } stream)
             return opening.Failure;
@@ -44,7 +61,12 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
         }
     }
 
-    private async Task FollowAsync(HttpContext context, WatchRequest request, IChangeStream stream, CancellationToken ending)
+    private async Task FollowAsync(
+        HttpContext context,
+        WatchRequest request,
+        IChangeStream stream,
+        CancellationToken ending
+    )
     {
         using var events = new EventStream(context, request, time);
         var sent = stream.Position;
@@ -81,7 +103,13 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
         }
     }
 
-    private async Task<Failure?> PollAsync(HttpContext context, WatchRequest request, IChangeStream stream, TimeSpan wait, CancellationToken ending)
+    private async Task<Failure?> PollAsync(
+        HttpContext context,
+        WatchRequest request,
+        IChangeStream stream,
+        TimeSpan wait,
+        CancellationToken ending
+    )
     {
         ChangeBatch batch;
         try

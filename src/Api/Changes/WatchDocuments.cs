@@ -8,12 +8,15 @@ namespace GrainDb.Api.Changes;
 /// <summary>Answer to a long poll: the next changes in order; none if there were none in time.</summary>
 public sealed record WatchPage(
     IReadOnlyList<WatchRow> Events,
-    [property: Description("The position after the last event. Send it as ?from= for the changes that follow.")] string Cursor,
-    [property: Description("The feed is complete up to this timestamp: no version at or below it can still appear.")] string ResolvedTimestamp);
+    [property: Description("The position after the last event. Send it as ?from= for the changes that follow.")]
+        string Cursor,
+    [property: Description("The feed is complete up to this timestamp: no version at or below it can still appear.")]
+        string ResolvedTimestamp
+);
 
 /// <summary>
-/// One change. It has the key as key or key64, or as both if it is text that no path can contain. Unless it is a deletion, it has the value as
-/// value, json or value64.
+/// One change. It has the key as key or key64, or as both if it is text that no path can contain. Unless it is a
+/// deletion, it has the value as value, json or value64.
 /// </summary>
 public sealed record WatchRow(
     [property: Description("put or delete.")] string Event,
@@ -28,4 +31,5 @@ public sealed record WatchRow(
     string? ContentType,
     string? Value,
     JsonElement? Json,
-    string? Value64);
+    string? Value64
+);

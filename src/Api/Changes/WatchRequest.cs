@@ -15,7 +15,14 @@ namespace GrainDb.Api.Changes;
 /// <param name="From">The feed begins after this position; null for now.</param>
 /// <param name="Wait">How long a long poll waits; null for a stream.</param>
 /// <param name="Timeout">Time limit until the first answer.</param>
-internal sealed record WatchRequest(string Keyspace, byte[] Prefix, ulong Hash, FeedPosition? From, TimeSpan? Wait, TimeSpan Timeout)
+internal sealed record WatchRequest(
+    string Keyspace,
+    byte[] Prefix,
+    ulong Hash,
+    FeedPosition? From,
+    TimeSpan? Wait,
+    TimeSpan Timeout
+)
 {
     public const string FromParameter = "from";
     public const string WaitParameter = "wait";
@@ -33,11 +40,25 @@ internal sealed record WatchRequest(string Keyspace, byte[] Prefix, ulong Hash, 
         var prefix = query.Bytes("prefix", "prefix64") ?? [];
         Caller.Of(context)?.Require(keyspace, prefix, write: false);
         var hash = FeedCursor.Hash(keyspace, prefix);
-        return new(keyspace, prefix, hash, ReadFrom(context.Request.Headers, query, hash, time), ReadWait(query), KeyRequest.ReadTimeout(context.Request.Headers));
+        return new(
+            keyspace,
+            prefix,
+            hash,
+            ReadFrom(context.Request.Headers, query, hash, time),
+            ReadWait(query),
+            KeyRequest.ReadTimeout(context.Request.Headers)
+        );
     }
 
-    /// <summary>A browser reconnects with the same URL and the id of its last event, so that id replaces the parameter.</summary>
-    private static FeedPosition? ReadFrom(IHeaderDictionary headers, QueryParameters query, ulong hash, TimeProvider time)
+    /// <summary>
+    /// A browser reconnects with the same URL and the id of its last event, so that id replaces the parameter.
+    /// </summary>
+    private static FeedPosition? ReadFrom(
+        IHeaderDictionary headers,
+        QueryParameters query,
+        ulong hash,
+        TimeProvider time
+    )
     {
         if (Headers.Single(headers, LastEventIdHeader) is { Length: > 0 } last)
             return FeedCursor.Parse(last, LastEventIdHeader, hash, time);

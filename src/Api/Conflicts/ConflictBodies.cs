@@ -34,11 +34,20 @@ public sealed record ResolveBody
     /// <summary>Refuses a body without exactly one decision.</summary>
     internal void CheckShape()
     {
-        var given = (Accept is null ? 0 : 1) + (Keep is null ? 0 : 1) + (Delete is null ? 0 : 1) + JsonOperands.CountValues(Value, Json, Value64);
+        var given =
+            (Accept is null ? 0 : 1)
+            + (Keep is null ? 0 : 1)
+            + (Delete is null ? 0 : 1)
+            + JsonOperands.CountValues(Value, Json, Value64);
         if (given != 1 || Accept is false || Delete is false)
-            throw BadInput.Request("The JSON body is wrong at $: it must have exactly one of accept (true), keep, delete (true), value, json and value64.");
+            throw BadInput.Request(
+                "The JSON body is wrong at $: it must have exactly one of accept (true), keep, "
+                    + "delete (true), value, json and value64."
+            );
         if (ContentType is not null && !HasValue)
-            throw BadInput.Request("The JSON body is wrong at $.contentType: it is only valid with value, json or value64.");
+            throw BadInput.Request(
+                "The JSON body is wrong at $.contentType: it is only valid with value, json or value64."
+            );
     }
 }
 
@@ -57,7 +66,10 @@ public sealed record ResolvedConflict
     [Description("Whether the conflict was found and removed from the list.")]
     public required bool Dismissed { get; init; }
 
-    [Description("Nodes that did not answer. If they have recorded the conflict, it is listed again once they answer. Then resolve it again.")]
+    [Description(
+        "Nodes that did not answer. If they have recorded the conflict, it is listed again once they answer. "
+            + "Then resolve it again."
+    )]
     public required IReadOnlyList<string> Missing { get; init; }
 
     [Description("Why the conflict is still listed although the value was written; null without a problem.")]
@@ -68,7 +80,12 @@ public sealed record ResolvedConflict
 public sealed record ConflictList(
     IReadOnlyList<ConflictRow> Conflicts,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
-    [property: Description("Nodes that did not answer, or have not listed their lost writes yet. The page lacks conflicts that only they know.")] IReadOnlyList<string> Missing);
+    [property: Description(
+        "Nodes that did not answer, or have not listed their lost writes yet. "
+            + "The page lacks conflicts that only they know."
+    )]
+        IReadOnlyList<string> Missing
+);
 
 /// <summary>A resolved conflict between concurrent writes of one key.</summary>
 public sealed record ConflictRow(
@@ -76,10 +93,15 @@ public sealed record ConflictRow(
     string Keyspace,
     string? Key,
     string? Key64,
-    [property: Description("timestamp: the latest write won. writer: a later write whose context had seen the losers won. failover: a forced failover lost the write.")] string ResolvedBy,
+    [property: Description(
+        "timestamp: the latest write won. writer: a later write whose context had seen the losers won. "
+            + "failover: a forced failover lost the write."
+    )]
+        string ResolvedBy,
     [property: Description("The dot of the write that won; absent in a strong keyspace.")] string? Winner,
     [property: Description("When it was resolved, or when the lost write was made; RFC 3339.")] string At,
-    IReadOnlyList<LoserRow> Losers)
+    IReadOnlyList<LoserRow> Losers
+)
 {
     [Description("The id of the forced failover that lost the write; absent in an eventual keyspace.")]
     public string? Failover { get; init; }
@@ -94,7 +116,8 @@ public sealed record LoserRow(
     string? ContentType,
     string? Value,
     JsonElement? Json,
-    string? Value64)
+    string? Value64
+)
 {
     [Description("The transaction of a write that a failover lost; absent for other writes.")]
     public string? Transaction { get; init; }

@@ -8,7 +8,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>
-/// A position in the list of a keyspace's conflicts, as text. It is the <see cref="OpaqueText"/> of these fields, big-endian:
+/// A position in the list of a keyspace's conflicts, as text. It is the <see cref="OpaqueText"/> of these fields,
+/// big-endian:
 /// <code>
 /// u8 version, 1 · 8 bytes hash of the keyspace (first of SHA-256) · u64 time of resolution · 16 bytes actor, u64 counter of the winner
 /// </code>
@@ -39,7 +40,9 @@ internal static class ConflictCursor
         Hash(keyspace, hash);
         return bytes.Slice(1, HashLength).SequenceEqual(hash)
             ? ReadPosition(bytes[(1 + HashLength)..])
-            : throw BadInput.Request("The cursor belongs to another keyspace. Use it only with the keyspace of the request that returned it.");
+            : throw BadInput.Request(
+                "The cursor belongs to another keyspace. Use it only with the keyspace of the request that returned it."
+            );
     }
 
     public static void Write(ConflictPosition position, Span<byte> to)
@@ -49,9 +52,14 @@ internal static class ConflictCursor
         BinaryPrimitives.WriteUInt64BigEndian(to[(sizeof(ulong) + 16)..], position.Winner.Counter);
     }
 
-    public static ConflictPosition ReadPosition(ReadOnlySpan<byte> from) => new(
-        new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(from)),
-        new Dot(new Guid(from.Slice(sizeof(ulong), 16), bigEndian: true), BinaryPrimitives.ReadUInt64BigEndian(from[(sizeof(ulong) + 16)..])));
+    public static ConflictPosition ReadPosition(ReadOnlySpan<byte> from) =>
+        new(
+            new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(from)),
+            new Dot(
+                new Guid(from.Slice(sizeof(ulong), 16), bigEndian: true),
+                BinaryPrimitives.ReadUInt64BigEndian(from[(sizeof(ulong) + 16)..])
+            )
+        );
 
     private static void Hash(string keyspace, Span<byte> to)
     {

@@ -8,7 +8,8 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>
-/// Identifies a resolved conflict by keyspace, key, winner, and when it was resolved. As text it is the <see cref="OpaqueText"/> of these fields, big-endian:
+/// Identifies a resolved conflict by keyspace, key, winner, and when it was resolved. As text it is the
+/// <see cref="OpaqueText"/> of these fields, big-endian:
 /// <code>
 /// u8 version, 1 · u64 time of resolution · 16 bytes actor, u64 counter of the winner · u8 length, keyspace · key
 /// </code>
@@ -36,13 +37,30 @@ internal sealed record ConflictId(string Keyspace, ReadOnlyMemory<byte> Key, Con
     /// <exception cref="Interfaces.Errors.GrainDbException">It is invalid.</exception>
     public static ConflictId Parse(string text)
     {
-        if (!OpaqueText.TryParse(text, HeaderLength + 2, HeaderLength + KeyspaceLimits.MaxNameLength + KeyLimits.MaxKeyBytes, out var bytes)
+        if (
+            !OpaqueText.TryParse(
+                text,
+                HeaderLength + 2,
+                HeaderLength + KeyspaceLimits.MaxNameLength + KeyLimits.MaxKeyBytes,
+                out var bytes
+            )
             || bytes[0] != Version
-            || bytes[HeaderLength - 1] >= bytes.Length - HeaderLength)
-            throw BadInput.Of(ErrorCode.ConflictNotFound, $"There is no conflict '{QueryParameters.Shorten(text)}'. Use an id that GET /v1/conflicts returned.");
+            || bytes[HeaderLength - 1] >= bytes.Length - HeaderLength
+        )
+            throw BadInput.Of(
+                ErrorCode.ConflictNotFound,
+                $"There is no conflict '{QueryParameters.Shorten(text)}'. Use an id that GET /v1/conflicts returned."
+            );
         var name = Encoding.UTF8.GetString(bytes.Slice(HeaderLength, bytes[HeaderLength - 1]));
         return KeyspaceName.IsValid(name)
-            ? new(name, bytes[(HeaderLength + bytes[HeaderLength - 1])..].ToArray(), ConflictCursor.ReadPosition(bytes[1..]))
-            : throw BadInput.Of(ErrorCode.ConflictNotFound, $"There is no conflict '{QueryParameters.Shorten(text)}'. Use an id that GET /v1/conflicts returned.");
+            ? new(
+                name,
+                bytes[(HeaderLength + bytes[HeaderLength - 1])..].ToArray(),
+                ConflictCursor.ReadPosition(bytes[1..])
+            )
+            : throw BadInput.Of(
+                ErrorCode.ConflictNotFound,
+                $"There is no conflict '{QueryParameters.Shorten(text)}'. Use an id that GET /v1/conflicts returned."
+            );
     }
 }

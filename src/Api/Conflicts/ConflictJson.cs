@@ -6,6 +6,7 @@ namespace GrainDb.Api.Conflicts;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(ResolveBody))]
 internal sealed partial class ConflictJson : JsonSerializerContext;

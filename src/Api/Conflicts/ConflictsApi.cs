@@ -14,10 +14,17 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>
-/// Lists resolved conflicts, so that a person can check whether the right value won. The person accepts the current value or replaces it, which removes the
-/// conflict from the list. The conflicts of a strong keyspace are the writes that forced failovers lost.
+/// Lists resolved conflicts, so that a person can check whether the right value won. The person accepts the current
+/// value or replaces it, which removes the conflict from the list. The conflicts of a strong keyspace are the writes
+/// that forced failovers lost.
 /// </summary>
-internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory directory, IKeyspaceCatalog catalog, ApiOptions options, IFailover? failover = null)
+internal sealed class ConflictsApi(
+    IEventualStore store,
+    IKeyspaceDirectory directory,
+    IKeyspaceCatalog catalog,
+    ApiOptions options,
+    IFailover? failover = null
+)
 {
     public const string KeyspaceParameter = "keyspace";
     public const string CursorParameter = "cursor";
@@ -34,7 +41,10 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         var query = QueryParameters.Read(context, KeyspaceParameter, CursorParameter, LimitParameter);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         var name = KeyAddress.CheckKeyspace(query.Required(KeyspaceParameter));
-        if (Caller.Of(context) is { } caller && !(caller.Key.Role == Role.Admin && name.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal)))
+        if (
+            Caller.Of(context) is { } caller
+            && !(caller.Key.Role == Role.Admin && name.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal))
+        )
             caller.Require(name, [], write: false); // admins see what a failover took from system keyspaces
         var cursor = query.Text(CursorParameter);
         var after = cursor is null || LostWriteAnswers.IsCursor(cursor) ? null : ConflictCursor.Parse(cursor, name);
@@ -45,7 +55,11 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         if (found is { Family: KeyspaceFamily.Strong } && failover is not null)
         {
             var position = cursor is null ? [] : LostWriteAnswers.ParseCursor(cursor, name);
-            await LostWriteAnswers.WriteAsync(context, name, await failover.ListLostAsync(name, position, limit, timeout, context.RequestAborted));
+            await LostWriteAnswers.WriteAsync(
+                context,
+                name,
+                await failover.ListLostAsync(name, position, limit, timeout, context.RequestAborted)
+            );
             return null;
         }
 
@@ -81,18 +95,39 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         {
             // The hash covers the request, not the context that is read next: a repetition may read another one.
             var stamp = RequestHash.Stamp(idempotencyKey, "POST /v1/conflicts/resolve", text, bytes);
-            var seen = await store.ReadAsync(keyspace.Name, id.Key, EventualLevels.DefaultOf(keyspace), deadline.Left, context.RequestAborted);
+            var seen = await store.ReadAsync(
+                keyspace.Name,
+                id.Key,
+                EventualLevels.DefaultOf(keyspace),
+                deadline.Left,
+                context.RequestAborted
+            );
             if (seen.Failure is not null)
                 return seen.Failure;
             var result = await store.WriteAsync(
-                keyspace.Name, write with { Context = seen.State.IsEmpty ? default : seen.Context }, level, stamp, deadline.Left, context.RequestAborted);
+                keyspace.Name,
+                write with
+                {
+                    Context = seen.State.IsEmpty ? default : seen.Context,
+                },
+                level,
+                stamp,
+                deadline.Left,
+                context.RequestAborted
+            );
             EventualHeaders.SetWritten(context.Response.Headers, result);
             if (result.Failure is not null)
                 return result.Failure;
             written = new(result.Version.ToString(), DotText.Format(result.Dot), ContextText.Format(result.Context));
         }
 
-        var dismissal = await store.DismissConflictAsync(keyspace.Name, id.Key, id.Position.Winner, deadline.Left, context.RequestAborted);
+        var dismissal = await store.DismissConflictAsync(
+            keyspace.Name,
+            id.Key,
+            id.Position.Winner,
+            deadline.Left,
+            context.RequestAborted
+        );
         if (dismissal.Failure is not null && written is null)
             return dismissal.Failure;
         await context.Response.WriteAsJsonAsync(
@@ -103,15 +138,22 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
                 Missing = dismissal.Missing,
                 Detail = dismissal.Failure?.Detail,
             },
-            context.RequestAborted);
+            context.RequestAborted
+        );
         return null;
     }
 
     /// <summary>
-    /// Whether the keyspace was deleted since it returned the cursor. Checked after reading the page, so that the page is of the same keyspace if this
-    /// returns false. If the meta range is not available, this uses the node's copy, so that eventual keyspaces stay readable.
+    /// Whether the keyspace was deleted since it returned the cursor. Checked after reading the page, so that the page
+    /// is of the same keyspace if this returns false. If the meta range is not available, this uses the node's copy, so
+    /// that eventual keyspaces stay readable.
     /// </summary>
-    private async ValueTask<bool> IsGoneAsync(string name, Timestamp cursor, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<bool> IsGoneAsync(
+        string name,
+        Timestamp cursor,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         KeyspaceDescriptor? keyspace;
         try
@@ -128,18 +170,32 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
 
     private static Failure Gone(string keyspace) =>
         Failure.NotApplied(
-            ErrorCode.SnapshotTooOld, $"The keyspace '{keyspace}' was deleted after it returned this cursor. Start again without a cursor.");
+            ErrorCode.SnapshotTooOld,
+            $"The keyspace '{keyspace}' was deleted after it returned this cursor. Start again without a cursor."
+        );
 
-    private async ValueTask<KeyspaceDescriptor> RequireEventualAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<KeyspaceDescriptor> RequireEventualAsync(
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var keyspace = await directory.RequireAsync(name, timeout, cancellationToken);
         return keyspace.Family == KeyspaceFamily.Eventual
             ? keyspace
-            : throw BadInput.Unsupported($"The keyspace '{name}' is strong, so its writes never conflict. Use an eventual keyspace.");
+            : throw BadInput.Unsupported(
+                $"The keyspace '{name}' is strong, so its writes never conflict. Use an eventual keyspace."
+            );
     }
 
     /// <summary>Converts the decision to a write; null if it accepts the current value.</summary>
-    private async ValueTask<EventualWrite?> BindAsync(ResolveBody body, ConflictId id, KeyspaceDescriptor keyspace, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<EventualWrite?> BindAsync(
+        ResolveBody body,
+        ConflictId id,
+        KeyspaceDescriptor keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (body.Accept is true)
             return null;
@@ -148,43 +204,95 @@ internal sealed class ConflictsApi(IEventualStore store, IKeyspaceDirectory dire
         if (body.Keep is { } keep)
             return await KeepAsync(keep, id, keyspace, timeout, cancellationToken);
         if (EventualRequest.IsCrdt(keyspace))
-            throw BadInput.Unsupported($"Keys of '{keyspace.Name}' have the data type {KeyspaceFinder.NameOf(keyspace.Conflict)}, so you cannot write a value. "
-                + $"Use accept or keep, or change the key by POST /v1/crdt/{keyspace.Name}/{{key}}.");
-        var (value, contentType) = JsonOperands.Stored(body.Value, body.Json, body.Value64, body.ContentType, Math.Min(options.MaxValueBytes, EventualLimits.MaxValueBytes));
-        return new EventualWrite { Key = id.Key, Kind = EventualWriteKind.Put, Value = value, ContentType = contentType };
+            throw BadInput.Unsupported(
+                $"Keys of '{keyspace.Name}' have the data type {KeyspaceFinder.NameOf(keyspace.Conflict)}, "
+                    + "so you cannot write a value. Use accept or keep, "
+                    + $"or change the key by POST /v1/crdt/{keyspace.Name}/{{key}}."
+            );
+        var (value, contentType) = JsonOperands.Stored(
+            body.Value,
+            body.Json,
+            body.Value64,
+            body.ContentType,
+            Math.Min(options.MaxValueBytes, EventualLimits.MaxValueBytes)
+        );
+        return new EventualWrite
+        {
+            Key = id.Key,
+            Kind = EventualWriteKind.Put,
+            Value = value,
+            ContentType = contentType,
+        };
     }
 
-    private async ValueTask<EventualWrite?> KeepAsync(string keep, ConflictId id, KeyspaceDescriptor keyspace, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<EventualWrite?> KeepAsync(
+        string keep,
+        ConflictId id,
+        KeyspaceDescriptor keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!DotText.TryParse(keep, out var dot))
-            throw BadInput.Request($"The JSON body is wrong at $.keep: '{QueryParameters.Shorten(keep)}' is not a dot. "
-                + "Use the dot of a loser: 32 hex digits, a dash and a number.");
+            throw BadInput.Request(
+                $"The JSON body is wrong at $.keep: '{QueryParameters.Shorten(keep)}' is not a dot. "
+                    + "Use the dot of a loser: 32 hex digits, a dash and a number."
+            );
         if (dot == id.Position.Winner)
             return null;
         var losers = await FindLosersAsync(dot, id, timeout, cancellationToken);
         if (EventualRequest.IsCrdt(keyspace))
-            return new EventualWrite { Key = id.Key, Kind = EventualWriteKind.Operate, Operation = new(CrdtAction.Set, 0, [.. losers.Select(loser => new CrdtField(loser.Field, loser.Value))]) };
+            return new EventualWrite
+            {
+                Key = id.Key,
+                Kind = EventualWriteKind.Operate,
+                Operation = new(
+                    CrdtAction.Set,
+                    0,
+                    [.. losers.Select(loser => new CrdtField(loser.Field, loser.Value))]
+                ),
+            };
         return losers[0] is { Deleted: false } value
-            ? new EventualWrite { Key = id.Key, Kind = EventualWriteKind.Put, Value = value.Value, ContentType = value.ContentType }
+            ? new EventualWrite
+            {
+                Key = id.Key,
+                Kind = EventualWriteKind.Put,
+                Value = value.Value,
+                ContentType = value.ContentType,
+            }
             : new EventualWrite { Key = id.Key, Kind = EventualWriteKind.Delete };
     }
 
     /// <summary>Finds the conflict in the list by its timestamp, which several conflicts can share.</summary>
     /// <returns>The values that the write lost: one, or one for each field of a map.</returns>
-    private async ValueTask<List<ConflictLoser>> FindLosersAsync(Dot dot, ConflictId id, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<List<ConflictLoser>> FindLosersAsync(
+        Dot dot,
+        ConflictId id,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var after = new ConflictPosition(id.Position.At.Next, default);
         var page = await store.ListConflictsAsync(id.Keyspace, after, SearchLimit, timeout, cancellationToken);
         if (page.Failure is { } failure)
             throw new GrainDbException(failure);
-        var conflicts = page.Conflicts.Where(conflict => conflict.Winner == id.Position.Winner && conflict.Key.Span.SequenceEqual(id.Key.Span)).ToList();
+        var conflicts = page
+            .Conflicts.Where(conflict =>
+                conflict.Winner == id.Position.Winner && conflict.Key.Span.SequenceEqual(id.Key.Span)
+            )
+            .ToList();
         if (conflicts.Count == 0)
-            throw BadInput.Of(ErrorCode.ConflictNotFound,
-                "The conflict is no longer stored, nor the values that lost: it was resolved, or replaced by newer ones. Send the right value as value, json "
-                + "or value64.");
+            throw BadInput.Of(
+                ErrorCode.ConflictNotFound,
+                "The conflict is no longer stored, nor the values that lost: "
+                    + "it was resolved, or replaced by newer ones. Send the right value as value, json or value64."
+            );
         var losers = conflicts.SelectMany(conflict => conflict.Losers).Where(loser => loser.Dot == dot).ToList();
         return losers.Count > 0
             ? losers
-            : throw BadInput.Request($"The JSON body is wrong at $.keep: '{DotText.Format(dot)}' is neither the winner nor a loser of this conflict.");
+            : throw BadInput.Request(
+                "The JSON body is wrong at $.keep: "
+                    + $"'{DotText.Format(dot)}' is neither the winner nor a loser of this conflict."
+            );
     }
 }

@@ -9,7 +9,8 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Conflicts;
 
 /// <summary>
-/// The conflicts of a strong keyspace: writes that a forced failover took away. A cursor is the <see cref="OpaqueText"/> of:
+/// The conflicts of a strong keyspace: writes that a forced failover took away. A cursor is the
+/// <see cref="OpaqueText"/> of:
 /// <code>
 /// u8 version, 2 · 8 bytes hash of the keyspace (first of SHA-256) · the position
 /// </code>
@@ -27,7 +28,8 @@ internal static class LostWriteAnswers
             : throw BadInput.Request("The cursor is invalid; use the cursor of the previous page of this keyspace.");
 
     /// <summary>Whether a cursor is of this kind, and not one of an eventual keyspace.</summary>
-    public static bool IsCursor(string text) => OpaqueText.TryParse(text, Length, Length, out var bytes) && bytes[0] == Version;
+    public static bool IsCursor(string text) =>
+        OpaqueText.TryParse(text, Length, Length, out var bytes) && bytes[0] == Version;
 
     public static async ValueTask WriteAsync(HttpContext context, string keyspace, LostWritePage page)
     {
@@ -52,7 +54,8 @@ internal static class LostWriteAnswers
         await writer.FlushAsync();
     }
 
-    private static byte[] HeadOf(string keyspace) => [Version, .. SHA256.HashData(Encoding.UTF8.GetBytes(keyspace)).AsSpan(0, HashLength)];
+    private static byte[] HeadOf(string keyspace) =>
+        [Version, .. SHA256.HashData(Encoding.UTF8.GetBytes(keyspace)).AsSpan(0, HashLength)];
 
     private static void Write(Utf8JsonWriter json, string keyspace, LostWrite write)
     {

@@ -9,7 +9,12 @@ namespace GrainDb.Api.Crdts;
 
 internal static class CrdtAnswers
 {
-    public static async ValueTask WriteAsync(HttpContext context, ConflictPolicy policy, EventualContent content, ReadOnlyMemory<byte> seen)
+    public static async ValueTask WriteAsync(
+        HttpContext context,
+        ConflictPolicy policy,
+        EventualContent content,
+        ReadOnlyMemory<byte> seen
+    )
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -20,7 +25,10 @@ internal static class CrdtAnswers
         switch (policy)
         {
             case ConflictPolicy.Counter:
-                json.WriteRawValue(content.Sum.ToString(System.Globalization.CultureInfo.InvariantCulture), skipInputValidation: true);
+                json.WriteRawValue(
+                    content.Sum.ToString(System.Globalization.CultureInfo.InvariantCulture),
+                    skipInputValidation: true
+                );
                 break;
             case ConflictPolicy.ObservedRemoveSet:
                 json.WriteStartArray();
@@ -51,14 +59,15 @@ internal static class CrdtAnswers
         await writer.FlushAsync();
     }
 
-    public static string TypeOf(ConflictPolicy policy) => policy switch
-    {
-        ConflictPolicy.Counter => "counter",
-        ConflictPolicy.ObservedRemoveSet => "orset",
-        ConflictPolicy.LastWriterWinsMap => "lwwmap",
-        ConflictPolicy.Register => "register",
-        _ => throw new ArgumentOutOfRangeException(nameof(policy), policy, "This policy has no data type."),
-    };
+    public static string TypeOf(ConflictPolicy policy) =>
+        policy switch
+        {
+            ConflictPolicy.Counter => "counter",
+            ConflictPolicy.ObservedRemoveSet => "orset",
+            ConflictPolicy.LastWriterWinsMap => "lwwmap",
+            ConflictPolicy.Register => "register",
+            _ => throw new ArgumentOutOfRangeException(nameof(policy), policy, "This policy has no data type."),
+        };
 
     public static void WriteElement(Utf8JsonWriter writer, ReadOnlySpan<byte> element)
     {

@@ -11,7 +11,9 @@ namespace GrainDb.Api.Crdts;
 
 internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKeyspaceDirectory directory)
 {
-    /// <summary>Longest body. The content of a data type counts as one value, and JSON can need six bytes for one.</summary>
+    /// <summary>
+    /// Longest body. The content of a data type counts as one value, and JSON can need six bytes for one.
+    /// </summary>
     private const int MaxBodyBytes = 8 * EventualLimits.MaxValueBytes;
 
     public async ValueTask<Failure?> PostAsync(HttpContext context)
@@ -26,7 +28,14 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
             Context = request.Context,
         };
         var stamp = RequestHash.Stamp(request.IdempotencyKey, request.Keyspace.Name, write);
-        var result = await store.WriteAsync(request.Keyspace.Name, write, request.Level, stamp, request.Timeout, context.RequestAborted);
+        var result = await store.WriteAsync(
+            request.Keyspace.Name,
+            write,
+            request.Level,
+            stamp,
+            request.Timeout,
+            context.RequestAborted
+        );
         EventualHeaders.SetWritten(context.Response.Headers, result);
         if (result.Failure is not null)
             return result.Failure;
@@ -37,7 +46,12 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
             return null;
         }
 
-        await CrdtAnswers.WriteAsync(context, request.Keyspace.Conflict, states.Read(request.Keyspace.Conflict, result.State, result.Version), result.Context);
+        await CrdtAnswers.WriteAsync(
+            context,
+            request.Keyspace.Conflict,
+            states.Read(request.Keyspace.Conflict, result.State, result.Version),
+            result.Context
+        );
         return null;
     }
 
@@ -45,9 +59,17 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
     {
         var request = await ReadAsync(context, write: false);
         if (context.Request.Headers.IfMatch.Count > 0 || context.Request.Headers.IfNoneMatch.Count > 0)
-            throw BadInput.Unsupported("Data types do not support If-Match and If-None-Match, "
-                + "because their content is merged from several writes and has no single version.");
-        var result = await store.ReadAsync(request.Keyspace.Name, request.Key, request.Level, request.Timeout, context.RequestAborted);
+            throw BadInput.Unsupported(
+                "Data types do not support If-Match and If-None-Match, "
+                    + "because their content is merged from several writes and has no single version."
+            );
+        var result = await store.ReadAsync(
+            request.Keyspace.Name,
+            request.Key,
+            request.Level,
+            request.Timeout,
+            context.RequestAborted
+        );
         EventualHeaders.SetRead(context.Response.Headers, result);
         if (result.Failure is not null)
             return result.Failure;
@@ -61,12 +83,21 @@ internal sealed class CrdtApi(IEventualStore store, IEventualStates states, IKey
     private async ValueTask<EventualRequest> ReadAsync(HttpContext context, bool write)
     {
         var address = KeyAddress.Read(context, write, KeyRequest.Key64Parameter, Consistency.Parameter);
-        var keyspace = await directory.RequireAsync(address.Keyspace, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted);
+        var keyspace = await directory.RequireAsync(
+            address.Keyspace,
+            KeyRequest.ReadTimeout(context.Request.Headers),
+            context.RequestAborted
+        );
         if (keyspace.Family != KeyspaceFamily.Eventual || !EventualRequest.IsCrdt(keyspace))
         {
-            var actual = keyspace.Family == KeyspaceFamily.Strong ? "is strong" : $"has conflict {KeyspaceFinder.NameOf(keyspace.Conflict)}";
-            throw BadInput.Unsupported($"The keyspace '{keyspace.Name}' has no data types: it {actual}. "
-                + "Data types need an eventual keyspace with conflict crdt:counter, crdt:orset, crdt:lwwmap or crdt:register.");
+            var actual =
+                keyspace.Family == KeyspaceFamily.Strong
+                    ? "is strong"
+                    : $"has conflict {KeyspaceFinder.NameOf(keyspace.Conflict)}";
+            throw BadInput.Unsupported(
+                $"The keyspace '{keyspace.Name}' has no data types: it {actual}. Data types need an eventual "
+                    + "keyspace with conflict crdt:counter, crdt:orset, crdt:lwwmap or crdt:register."
+            );
         }
 
         return EventualRequest.Of(context, address, keyspace, states, write);

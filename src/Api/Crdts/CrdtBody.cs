@@ -16,15 +16,19 @@ public sealed record CrdtBody
     [Description("Sets: elements to add, each a string, or {\"value64\": …} for arbitrary bytes.")]
     public List<CrdtElement?>? Add { get; init; }
 
-    [Description("Sets: elements to remove. Maps: fields to remove. With GrainDb-Context this removes only writes that the context has seen, "
-        + "else all that the coordinating replica knows.")]
+    [Description(
+        "Sets: elements to remove. Maps: fields to remove. With GrainDb-Context this removes only writes "
+            + "that the context has seen, else all that the coordinating replica knows."
+    )]
     public List<CrdtElement?>? Remove { get; init; }
 
     [Description("Maps: an object with the fields to set, each to any JSON. Registers: the value, any JSON.")]
     public JsonElement Set { get; init; }
 }
 
-/// <summary>An element of a set, or the name of a field: a string, or <c>{"value64": …}</c> when its bytes are not UTF-8.</summary>
+/// <summary>
+/// An element of a set, or the name of a field: a string, or <c>{"value64": …}</c> when its bytes are not UTF-8.
+/// </summary>
 /// <param name="Bytes">The element.</param>
 [JsonConverter(typeof(CrdtElementConverter))]
 public sealed record CrdtElement(byte[] Bytes);
@@ -35,7 +39,12 @@ internal sealed class CrdtElementConverter : JsonConverter<CrdtElement>
     {
         if (reader.TokenType == JsonTokenType.String)
             return new CrdtElement(Encoding.UTF8.GetBytes(reader.GetString()!));
-        if (reader.TokenType != JsonTokenType.StartObject || !reader.Read() || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals("value64"u8))
+        if (
+            reader.TokenType != JsonTokenType.StartObject
+            || !reader.Read()
+            || reader.TokenType != JsonTokenType.PropertyName
+            || !reader.ValueTextEquals("value64"u8)
+        )
             throw Wrong();
         if (!reader.Read() || reader.TokenType != JsonTokenType.String)
             throw Wrong();
@@ -48,7 +57,8 @@ internal sealed class CrdtElementConverter : JsonConverter<CrdtElement>
             : throw new JsonException("value64 is not base64url.");
     }
 
-    public override void Write(Utf8JsonWriter writer, CrdtElement value, JsonSerializerOptions options) => CrdtAnswers.WriteElement(writer, value.Bytes);
+    public override void Write(Utf8JsonWriter writer, CrdtElement value, JsonSerializerOptions options) =>
+        CrdtAnswers.WriteElement(writer, value.Bytes);
 
     private static JsonException Wrong() => new("An element is a string, or an object with value64.");
 }

@@ -6,6 +6,7 @@ namespace GrainDb.Api.Crdts;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(CrdtBody))]
 internal sealed partial class CrdtJson : JsonSerializerContext;

@@ -17,17 +17,36 @@ internal static class CrdtRoutes
     {
         foreach (var inPath in new[] { true, false })
         {
-            routes.MapKey("POST", operations.Endpoint("operate", api.PostAsync), inPath, Root).Addressed(inPath, "operateCrdt").WithTags(Tag)
+            routes
+                .MapKey("POST", operations.Endpoint("operate", api.PostAsync), inPath, Root)
+                .Addressed(inPath, "operateCrdt")
+                .WithTags(Tag)
                 .WithSummary(KeyRouteDocs.Summary("Change a data type", inPath))
-                .WithDescription("Changes a counter, set, map or register. The keyspace's conflict policy determines the data type.")
+                .WithDescription(
+                    "Changes a counter, set, map or register. The keyspace's conflict policy determines the data type."
+                )
                 .WithJsonBody(typeof(CrdtBody), required: true)
                 .WithIdempotency()
                 .WithEventualParameters(write: true)
-                .WithAnswer(StatusCodes.Status200OK, "The new content at the replica that coordinated the write.", typeof(CrdtView))
-                .WithAnswer(StatusCodes.Status204NoContent, "The same request took effect earlier, and nothing is left of the key.")
+                .WithAnswer(
+                    StatusCodes.Status200OK,
+                    "The new content at the replica that coordinated the write.",
+                    typeof(CrdtView)
+                )
+                .WithAnswer(
+                    StatusCodes.Status204NoContent,
+                    "The same request took effect earlier, and nothing is left of the key."
+                )
                 .WithEventualHeaders(write: true)
-                .WithErrors([.. KeyRouteDocs.EventualWriteErrors, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType]);
-            routes.MapKey("GET", operations.Endpoint("getCrdt", api.GetAsync), inPath, Root).Addressed(inPath, "getCrdt").WithTags(Tag)
+                .WithErrors([
+                    .. KeyRouteDocs.EventualWriteErrors,
+                    ErrorCode.RequestTooLarge,
+                    ErrorCode.UnsupportedMediaType,
+                ]);
+            routes
+                .MapKey("GET", operations.Endpoint("getCrdt", api.GetAsync), inPath, Root)
+                .Addressed(inPath, "getCrdt")
+                .WithTags(Tag)
                 .WithSummary(KeyRouteDocs.Summary("Read a data type", inPath))
                 .WithEventualParameters(write: false)
                 .WithAnswer(StatusCodes.Status200OK, "The data type and its content.", typeof(CrdtView))

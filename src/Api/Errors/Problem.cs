@@ -3,7 +3,8 @@ using System.ComponentModel;
 namespace GrainDb.Api.Errors;
 
 /// <summary>
-/// The body of every error, RFC 9457 <c>application/problem+json</c>. Only for the OpenAPI document; <see cref="ProblemMapper"/> writes the bodies.
+/// The body of every error, RFC 9457 <c>application/problem+json</c>. Only for the OpenAPI document;
+/// <see cref="ProblemMapper"/> writes the bodies.
 /// </summary>
 public sealed record Problem
 {
@@ -19,7 +20,10 @@ public sealed record Problem
 
     public required string Code { get; init; }
 
-    [Description("notApplied: the request did not take effect and never will. unknown: it may have taken effect, or still can. applied: it took effect.")]
+    [Description(
+        "notApplied: the request did not take effect and never will. unknown: "
+            + "it may have taken effect, or still can. applied: it took effect."
+    )]
     public required string Outcome { get; init; }
 
     [Description("Whether the same request can succeed later.")]
@@ -33,10 +37,15 @@ public sealed record Problem
     [Description("With snapshot_too_old: the oldest readable timestamp; absent when the keyspace was deleted.")]
     public string? GcThreshold { get; init; }
 
-    [Description("With txn_conflict: the keys of the conflict, at most 100. With not_an_integer: the keys whose values are not integers.")]
+    [Description(
+        "With txn_conflict: the keys of the conflict, at most 100. With not_an_integer: "
+            + "the keys whose values are not integers."
+    )]
     public IReadOnlyList<ProblemKey>? Keys { get; init; }
 
-    [Description("With outcome_unknown: the transaction, whose outcome GET /v1/txn/{id} returns; absent when there is none.")]
+    [Description(
+        "With outcome_unknown: the transaction, whose outcome GET /v1/txn/{id} returns; absent when there is none."
+    )]
     public string? TxnId { get; init; }
 }
 

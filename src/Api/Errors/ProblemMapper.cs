@@ -18,10 +18,15 @@ internal static class ProblemMapper
     public const int MaxConflictKeys = 100;
 
     private static readonly TimeSpan DefaultRetryAfter = TimeSpan.FromSeconds(1);
-    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions WriterOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     /// <summary>
-    /// Makes code and outcome consistent: status 503 promises that nothing was applied, and the code <c>outcome_unknown</c> has the outcome <c>unknown</c>.
+    /// Makes code and outcome consistent: status 503 promises that nothing was applied, and the code
+    /// <c>outcome_unknown</c> has the outcome <c>unknown</c>.
     /// </summary>
     public static Failure Normalize(Failure failure)
     {
@@ -67,7 +72,9 @@ internal static class ProblemMapper
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>Writes the members that problem documents and failed results of a batch share, except the status.</summary>
+    /// <summary>
+    /// Writes the members that problem documents and failed results of a batch share, except the status.
+    /// </summary>
     public static void WriteMembers(Utf8JsonWriter writer, Failure failure)
     {
         writer.WriteString("detail"u8, failure.Detail);
@@ -84,7 +91,10 @@ internal static class ProblemMapper
 
         if (failure.Code is ErrorCode.SnapshotTooOld or ErrorCode.CursorCompacted && !failure.GcThreshold.IsZero)
             writer.WriteString("gcThreshold"u8, failure.GcThreshold.ToString());
-        if (failure.Code == ErrorCode.TransactionConflict || (failure.Code == ErrorCode.NotAnInteger && failure.Keys.Count > 0))
+        if (
+            failure.Code == ErrorCode.TransactionConflict
+            || (failure.Code == ErrorCode.NotAnInteger && failure.Keys.Count > 0)
+        )
             WriteKeys(writer, failure.Keys);
         if (failure.Code == ErrorCode.OutcomeUnknown && failure.Transaction is { } transaction)
             writer.WriteString("txnId"u8, transaction.ToString());
@@ -105,8 +115,9 @@ internal static class ProblemMapper
     }
 
     /// <summary>
-    /// Returns the value of <c>Retry-After</c> in whole seconds, rounded up; null for codes without it. A transaction conflict has none: it is
-    /// over when the client gets the answer, and if all clients waited a whole second, they would conflict again.
+    /// Returns the value of <c>Retry-After</c> in whole seconds, rounded up; null for codes without it. A transaction
+    /// conflict has none: it is over when the client gets the answer, and if all clients waited a whole second, they
+    /// would conflict again.
     /// </summary>
     public static long? RetryAfterSeconds(Failure failure)
     {
@@ -115,5 +126,6 @@ internal static class ProblemMapper
         return Math.Max(1, (long)Math.Ceiling((failure.RetryAfter ?? DefaultRetryAfter).TotalSeconds));
     }
 
-    public static string TraceIdOf(HttpContext context) => Activity.Current?.TraceId.ToHexString() ?? context.TraceIdentifier;
+    public static string TraceIdOf(HttpContext context) =>
+        Activity.Current?.TraceId.ToHexString() ?? context.TraceIdentifier;
 }

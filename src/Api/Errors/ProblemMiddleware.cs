@@ -10,8 +10,8 @@ using Microsoft.Net.Http.Headers;
 namespace GrainDb.Api.Errors;
 
 /// <summary>
-/// Writes problem documents for exceptions, and for error statuses without a body, like those for an unknown path or a wrong method. It runs before all other
-/// middleware that can fail.
+/// Writes problem documents for exceptions, and for error statuses without a body, like those for an unknown path or a
+/// wrong method. It runs before all other middleware that can fail.
 /// </summary>
 internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMiddleware> logger)
 {
@@ -28,24 +28,46 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
         }
 
         var response = context.Response;
-        if (response.StatusCode >= StatusCodes.Status400BadRequest
-            && !response.HasStarted && response.ContentLength is null && response.ContentType is null)
+        if (
+            response.StatusCode >= StatusCodes.Status400BadRequest
+            && !response.HasStarted
+            && response.ContentLength is null
+            && response.ContentType is null
+        )
             await ProblemMapper.WriteAsync(context, DescribeStatus(context, response.StatusCode));
     }
 
-    /// <summary>Converts an exception to a failure. The outcome is unknown, unless the exception or the method proves that nothing was applied.</summary>
+    /// <summary>
+    /// Converts an exception to a failure. The outcome is unknown, unless the exception or the method proves that
+    /// nothing was applied.
+    /// </summary>
     public static Failure Describe(Exception exception, string method)
     {
         var readOnly = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method);
         return exception switch
         {
             GrainDbException known => known.Failure,
-            BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } bad => Failure.NotApplied(ErrorCode.RequestTooLarge, bad.Message),
-            BadHttpRequestException bad => Failure.NotApplied(ErrorCode.InvalidRequest, RejectionDocuments.Explain(bad, bad.StatusCode)),
-            OperationCanceledException when readOnly => Failure.NotApplied(ErrorCode.Unavailable, "The read did not finish within its time limit."),
-            OperationCanceledException => Failure.Unknown(ErrorCode.OutcomeUnknown, "The request did not finish within its time limit. It can still take effect."),
-            _ => new Failure(ErrorCode.Internal, readOnly ? Outcome.NotApplied : Outcome.Unknown, "An unexpected error. "
-                + "The node's log has the details with the traceId."),
+            BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } bad => Failure.NotApplied(
+                ErrorCode.RequestTooLarge,
+                bad.Message
+            ),
+            BadHttpRequestException bad => Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                RejectionDocuments.Explain(bad, bad.StatusCode)
+            ),
+            OperationCanceledException when readOnly => Failure.NotApplied(
+                ErrorCode.Unavailable,
+                "The read did not finish within its time limit."
+            ),
+            OperationCanceledException => Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                "The request did not finish within its time limit. It can still take effect."
+            ),
+            _ => new Failure(
+                ErrorCode.Internal,
+                readOnly ? Outcome.NotApplied : Outcome.Unknown,
+                "An unexpected error. " + "The node's log has the details with the traceId."
+            ),
         };
     }
 
@@ -57,14 +79,26 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
         var request = $"{context.Request.Method} {QueryParameters.Shorten(path.ToString())}".TrimEnd();
         return code switch
         {
-            ErrorCode.RouteNotFound => Failure.NotApplied(code, $"{request}: no route has this path; /openapi/v1.json lists all routes."),
-            ErrorCode.MethodNotAllowed => Failure.NotApplied(code, $"{request}: the path does not support this method; allowed: {Allow(context.Response.Headers)}."),
+            ErrorCode.RouteNotFound => Failure.NotApplied(
+                code,
+                $"{request}: no route has this path; /openapi/v1.json lists all routes."
+            ),
+            ErrorCode.MethodNotAllowed => Failure.NotApplied(
+                code,
+                $"{request}: the path does not support this method; allowed: {Allow(context.Response.Headers)}."
+            ),
             ErrorCode.Internal => Failure.Unknown(code, $"{request} ended with status {status}."),
-            _ => Failure.NotApplied(code, $"{request} was refused with status {status} ({ReasonPhrases.GetReasonPhrase(status)})."),
+            _ => Failure.NotApplied(
+                code,
+                $"{request} was refused with status {status} ({ReasonPhrases.GetReasonPhrase(status)})."
+            ),
         };
     }
 
-    /// <summary>Returns the allowed methods. Adds HEAD, which every GET route supports (<see cref="HeadMiddleware"/>) but routing does not know.</summary>
+    /// <summary>
+    /// Returns the allowed methods. Adds HEAD, which every GET route supports (<see cref="HeadMiddleware"/>) but
+    /// routing does not know.
+    /// </summary>
     private static string Allow(IHeaderDictionary headers)
     {
         var methods = headers.GetCommaSeparatedValues(HeaderNames.Allow);
@@ -86,7 +120,12 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
 
         var failure = Describe(exception, context.Request.Method);
         if (failure.Code == ErrorCode.Internal && exception is not GrainDbException)
-            ErrorLog.Unhandled(logger, exception, context.Request.Method, context.GetEndpoint()?.DisplayName ?? "no route");
+            ErrorLog.Unhandled(
+                logger,
+                exception,
+                context.Request.Method,
+                context.GetEndpoint()?.DisplayName ?? "no route"
+            );
 
         if (context.Response.HasStarted)
         {

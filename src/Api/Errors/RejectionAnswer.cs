@@ -17,8 +17,10 @@ internal static class RejectionAnswer
         var body = ProblemMapper.Serialize(failure, traceId, status);
         var head = string.Create(
             CultureInfo.InvariantCulture,
-            $"HTTP/1.1 {status} {ReasonPhrases.GetReasonPhrase(status)}\r\nContent-Type: {ProblemMapper.ContentType}\r\nContent-Length: "
-            + $"{body.Length}\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n");
+            $"HTTP/1.1 {status} {ReasonPhrases.GetReasonPhrase(status)}\r\n"
+                + $"Content-Type: {ProblemMapper.ContentType}\r\n"
+                + $"Content-Length: {body.Length}\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n"
+        );
         var headBytes = Encoding.ASCII.GetBytes(head);
         return withBody ? [.. headBytes, .. body] : headBytes;
     }

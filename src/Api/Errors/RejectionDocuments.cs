@@ -12,9 +12,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Api.Errors;
 
 /// <summary>
-/// Writes problem documents for requests that Kestrel refuses before any middleware runs, for example because of too long headers, an invalid request line or
-/// NUL in a path. Kestrel answers with only a status and closes the connection. Before that it sends a diagnostic event. Then <see cref="RejectionTransport"/>
-/// drops Kestrel's answer and sends the document instead. This works only for HTTP/1, because in HTTP/2 such a refusal is a protocol error without a body.
+/// Writes problem documents for requests that Kestrel refuses before any middleware runs, for example because of too
+/// long headers, an invalid request line or NUL in a path. Kestrel answers with only a status and closes the
+/// connection. Before that it sends a diagnostic event. Then <see cref="RejectionTransport"/> drops Kestrel's answer
+/// and sends the document instead. This works only for HTTP/1, because in HTTP/2 such a refusal is a protocol error
+/// without a body.
 /// </summary>
 internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePair<string, object?>>
 {
@@ -22,7 +24,9 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
 
     public static void Apply(KestrelServerOptions kestrel) => kestrel.ConfigureEndpointDefaults(Apply);
 
-    /// <summary>An endpoint with TLS calls this again after <c>UseHttps</c>, so that the documents are encrypted too.</summary>
+    /// <summary>
+    /// An endpoint with TLS calls this again after <c>UseHttps</c>, so that the documents are encrypted too.
+    /// </summary>
     public static void Apply(ListenOptions listen) => listen.Use(next => connection => RunAsync(next, connection));
 
     public static void Subscribe(DiagnosticListener listener, ILogger logger) =>
@@ -30,10 +34,12 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
 
     public void OnNext(KeyValuePair<string, object?> value)
     {
-        if (value.Key != BadRequestEvent
+        if (
+            value.Key != BadRequestEvent
             || value.Value is not IFeatureCollection features
             || features.Get<IBadRequestExceptionFeature>()?.Error is not { } error
-            || features.Get<RejectionTransport>() is not { } transport)
+            || features.Get<RejectionTransport>() is not { } transport
+        )
             return;
         ErrorLog.Refused(logger, error.Message);
         var started = features.Get<IHttpResponseFeature>() is not { HasStarted: false };
@@ -43,7 +49,14 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
         var head = features.Get<IHttpRequestFeature>()?.Method is { } method && HttpMethods.IsHead(method);
         var traceId = features.Get<IHttpRequestIdentifierFeature>()?.TraceIdentifier ?? "";
         var status = StatusOf(error);
-        transport.Substitute(RejectionAnswer.Serialize(Failure.NotApplied(ErrorCode.InvalidRequest, Explain(error, status)), status, traceId, withBody: !head));
+        transport.Substitute(
+            RejectionAnswer.Serialize(
+                Failure.NotApplied(ErrorCode.InvalidRequest, Explain(error, status)),
+                status,
+                traceId,
+                withBody: !head
+            )
+        );
     }
 
     public void OnCompleted()
@@ -59,28 +72,37 @@ internal sealed class RejectionDocuments(ILogger logger) : IObserver<KeyValuePai
     /// <summary>Explains why Kestrel refused a request, with the exceeded limit.</summary>
     internal static string Explain(Exception error, int status)
     {
-        var message = error.Message.Replace(": ''", ".", StringComparison.Ordinal); // Kestrel adds the received text only in its log
-        return message + status switch
-        {
-            StatusCodes.Status431RequestHeaderFieldsTooLarge => $" The limit is {RequestLimits.MaxHeaderBytes} bytes of headers in total, "
-                + $"and {RequestLimits.MaxHeaders} headers.",
-            StatusCodes.Status414UriTooLong => $" The limit of the request line is {RequestLimits.MaxRequestLineBytes} bytes.",
-            StatusCodes.Status505HttpVersionNotsupported => " Use HTTP/1.1 or HTTP/1.0.",
-            _ when message.Contains("request target", StringComparison.OrdinalIgnoreCase) => " A path cannot contain NUL (%00). "
-                + "Send a key of arbitrary bytes in key64.",
-            _ when message.StartsWith("Invalid request line", StringComparison.Ordinal) => " It must be METHOD TARGET HTTP/1.1.",
-            _ when message.StartsWith("Bad chunk", StringComparison.Ordinal) => " A chunk has its length in hex digits, a line end, that many bytes, "
-                + "and a line end.",
-            _ => "",
-        };
+        // Kestrel adds the received text only in its log.
+        var message = error.Message.Replace(": ''", ".", StringComparison.Ordinal);
+        return message
+            + status switch
+            {
+                StatusCodes.Status431RequestHeaderFieldsTooLarge =>
+                    $" The limit is {RequestLimits.MaxHeaderBytes} bytes of headers in total, "
+                        + $"and {RequestLimits.MaxHeaders} headers.",
+                StatusCodes.Status414UriTooLong =>
+                    $" The limit of the request line is {RequestLimits.MaxRequestLineBytes} bytes.",
+                StatusCodes.Status505HttpVersionNotsupported => " Use HTTP/1.1 or HTTP/1.0.",
+                _ when message.Contains("request target", StringComparison.OrdinalIgnoreCase) =>
+                    " A path cannot contain NUL (%00). " + "Send a key of arbitrary bytes in key64.",
+                _ when message.StartsWith("Invalid request line", StringComparison.Ordinal) =>
+                    " It must be METHOD TARGET HTTP/1.1.",
+                _ when message.StartsWith("Bad chunk", StringComparison.Ordinal) =>
+                    " A chunk has its length in hex digits, a line end, that many bytes, " + "and a line end.",
+                _ => "",
+            };
     }
 
-    private static int StatusOf(Exception error) => (error as Microsoft.AspNetCore.Http.BadHttpRequestException)?.StatusCode ?? StatusCodes.Status400BadRequest;
+    private static int StatusOf(Exception error) =>
+        (error as Microsoft.AspNetCore.Http.BadHttpRequestException)?.StatusCode ?? StatusCodes.Status400BadRequest;
 
     private static async Task RunAsync(ConnectionDelegate next, ConnectionContext connection)
     {
         var inner = connection.Transport;
-        var transport = new RejectionTransport(inner, insideTls: connection.Features.Get<ITlsHandshakeFeature>() is not null);
+        var transport = new RejectionTransport(
+            inner,
+            insideTls: connection.Features.Get<ITlsHandshakeFeature>() is not null
+        );
         connection.Features.Set(transport);
         connection.Transport = transport;
         try

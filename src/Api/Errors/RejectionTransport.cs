@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 namespace GrainDb.Api.Errors;
 
 /// <summary>
-/// A connection's transport that can replace the last answer. After <see cref="Substitute"/> it drops everything that Kestrel writes, which is
-/// only the answer without a body, and sends the given bytes instead.
+/// A connection's transport that can replace the last answer. After <see cref="Substitute"/> it drops everything that
+/// Kestrel writes, which is only the answer without a body, and sends the given bytes instead.
 /// </summary>
 internal sealed class RejectionTransport : IDuplexPipe
 {
@@ -46,9 +46,11 @@ internal sealed class RejectionTransport : IDuplexPipe
                 inner.Advance(bytes);
         }
 
-        public override Memory<byte> GetMemory(int sizeHint = 0) => _answer is null ? inner.GetMemory(sizeHint) : Scratch(sizeHint);
+        public override Memory<byte> GetMemory(int sizeHint = 0) =>
+            _answer is null ? inner.GetMemory(sizeHint) : Scratch(sizeHint);
 
-        public override Span<byte> GetSpan(int sizeHint = 0) => _answer is null ? inner.GetSpan(sizeHint) : Scratch(sizeHint);
+        public override Span<byte> GetSpan(int sizeHint = 0) =>
+            _answer is null ? inner.GetSpan(sizeHint) : Scratch(sizeHint);
 
         public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
         {
@@ -56,8 +58,10 @@ internal sealed class RejectionTransport : IDuplexPipe
             return inner.FlushAsync(cancellationToken);
         }
 
-        public override ValueTask<FlushResult> WriteAsync(ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default) =>
-            _answer is null ? inner.WriteAsync(source, cancellationToken) : FlushAsync(cancellationToken);
+        public override ValueTask<FlushResult> WriteAsync(
+            ReadOnlyMemory<byte> source,
+            CancellationToken cancellationToken = default
+        ) => _answer is null ? inner.WriteAsync(source, cancellationToken) : FlushAsync(cancellationToken);
 
         public override void CancelPendingFlush() => inner.CancelPendingFlush();
 

@@ -8,14 +8,14 @@ internal static class IdempotencyDocs
 {
     private const string KeyText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
-        + "If you repeat the request with the same key within 24 hours, "
-        + "it does not take effect again, and you get the original answer. Another request with the same key is refused if its first write is in the same range. "
+        + "If you repeat the request with the same key within 24 hours, it does not take effect again, and you get "
+        + "the original answer. Another request with the same key is refused if its first write is in the same range. "
         + "Only requests that took effect are stored.";
 
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
-        + "If the body has no id, the id is derived from this key. "
-        + "So a repetition returns the saga or order of the first request, as long as that is stored, and other content with the same key is refused. "
+        + "If the body has no id, the id is derived from this key. So a repetition returns the saga or order "
+        + "of the first request, as long as that is stored, and other content with the same key is refused. "
         + "If the body has an id, this key has no effect, because the id identifies the request.";
 
     public static TBuilder WithIdempotency<TBuilder>(this TBuilder builder)
@@ -26,8 +26,12 @@ internal static class IdempotencyDocs
         where TBuilder : IEndpointConventionBuilder => builder.WithIdempotency(BesideIdText);
 
     private static TBuilder WithIdempotency<TBuilder>(this TBuilder builder, string text)
-        where TBuilder : IEndpointConventionBuilder => builder
-        .WithHeader(IdempotencyKey.Header, text)
-        .WithResponseHeader(IdempotencyKey.ReplayHeader, "true: the request had already taken effect, and this is its original answer. Otherwise absent.")
-        .WithErrors(ErrorCode.IdempotencyInProgress, ErrorCode.IdempotencyMismatch);
+        where TBuilder : IEndpointConventionBuilder =>
+        builder
+            .WithHeader(IdempotencyKey.Header, text)
+            .WithResponseHeader(
+                IdempotencyKey.ReplayHeader,
+                "true: the request had already taken effect, and this is its original answer. Otherwise absent."
+            )
+            .WithErrors(ErrorCode.IdempotencyInProgress, ErrorCode.IdempotencyMismatch);
 }

@@ -9,11 +9,14 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Idempotency;
 
 /// <summary>
-/// Reads <c>Idempotency-Key</c>. The client chooses a key for a request, and sends it again when it repeats the request. A range stores the key
-/// with the effect of the request, and returns the original answer to a repetition. A request without an effect, because it was refused or a
-/// check failed, stores nothing and runs again.
-/// <para> The IETF draft of the header (httpapi working group) has the key in quotes, but many clients send it bare. So <c>"a"</c> and <c>a</c>
-/// are the same key. Ranges store the form that was sent, because nodes of earlier versions only find that, and look for both forms. </para>
+/// Reads <c>Idempotency-Key</c>. The client chooses a key for a request, and sends it again when it repeats the
+/// request. A range stores the key with the effect of the request, and returns the original answer to a repetition. A
+/// request without an effect, because it was refused or a check failed, stores nothing and runs again.
+/// <para>
+/// The IETF draft of the header (httpapi working group) has the key in quotes, but many clients send it bare. So
+/// <c>"a"</c> and <c>a</c> are the same key. Ranges store the form that was sent, because nodes of earlier versions
+/// only find that, and look for both forms.
+/// </para>
 /// </summary>
 internal static class IdempotencyKey
 {
@@ -23,7 +26,9 @@ internal static class IdempotencyKey
     public const string ReplayHeader = "GrainDb-Idempotent-Replay";
 
     /// <summary>Reads the key; null when the request has none.</summary>
-    /// <exception cref="Interfaces.Errors.GrainDbException">The key is empty, too long, or not printable ASCII.</exception>
+    /// <exception cref="Interfaces.Errors.GrainDbException">
+    /// The key is empty, too long, or not printable ASCII.
+    /// </exception>
     public static string? Read(HttpContext context)
     {
         if (Headers.Single(context.Request.Headers, Header) is not { } key)
@@ -31,15 +36,18 @@ internal static class IdempotencyKey
         if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
             key = bare;
         if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)
-            throw BadInput.Request($"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}.");
+            throw BadInput.Request(
+                $"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}."
+            );
         return key.AsSpan().ContainsAnyExceptInRange(' ', '~')
-            ? throw BadInput.Request($"{Header} has characters other than printable ASCII.")
-            : Caller.Of(context)?.ScopeDigest is { } scopes ? InScopes(scopes, key) : key;
+                ? throw BadInput.Request($"{Header} has characters other than printable ASCII.")
+            : Caller.Of(context)?.ScopeDigest is { } scopes ? InScopes(scopes, key)
+            : key;
     }
 
     /// <summary>
-    /// Gives API keys with scopes their own idempotency keys, so that they can neither block requests of others nor get their stored answers. A successor with the
-    /// same scopes finds the requests of the key that it replaces.
+    /// Gives API keys with scopes their own idempotency keys, so that they can neither block requests of others nor get
+    /// their stored answers. A successor with the same scopes finds the requests of the key that it replaces.
     /// </summary>
     private static string InScopes(byte[] scopes, string key)
     {
@@ -47,12 +55,16 @@ internal static class IdempotencyKey
         return $"scope:{Convert.ToHexStringLower(SHA256.HashData([.. scopes, .. Encoding.ASCII.GetBytes(bare)]))}";
     }
 
-    /// <summary>Returns a quoted key without quotes, and a bare key with quotes; null when there is no valid other form.</summary>
+    /// <summary>
+    /// Returns a quoted key without quotes, and a bare key with quotes; null when there is no valid other form.
+    /// </summary>
     public static string? OtherFormOf(string key)
     {
         if (Unquote(key) is { } bare)
-            return Unquote(bare) is null ? bare : null; // a key in two pairs of quotes has no other form, else three texts would be the same key
-        var quoted = $"\"{key.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+            // A key in two pairs of quotes has no other form, else three texts would be the same key.
+            return Unquote(bare) is null ? bare : null;
+        var quoted =
+            $"\"{key.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
         return quoted.Length <= TransactionLimits.MaxIdempotencyKeyLength ? quoted : null;
     }
 
@@ -63,7 +75,10 @@ internal static class IdempotencyKey
             throw BadInput.Request($"This route does not support {Header}: {why}");
     }
 
-    /// <summary>Derives the key of one operation from the batch's key. It contains a digest, so that keys of single requests do not collide with it.</summary>
+    /// <summary>
+    /// Derives the key of one operation from the batch's key. It contains a digest, so that keys of single requests do
+    /// not collide with it.
+    /// </summary>
     public static string OfStep(string key, int index)
     {
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
@@ -71,7 +86,9 @@ internal static class IdempotencyKey
         return string.Create(CultureInfo.InvariantCulture, $"batch:{Convert.ToHexStringLower(digest)}:{index}");
     }
 
-    /// <summary>Decodes a string of a structured header (RFC 8941, section 3.3.3); null if the text is not one, or is empty.</summary>
+    /// <summary>
+    /// Decodes a string of a structured header (RFC 8941, section 3.3.3); null if the text is not one, or is empty.
+    /// </summary>
     private static string? Unquote(string text)
     {
         if (text is not ['"', _, .., '"'])

@@ -8,9 +8,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Api.Idempotency;
 
 /// <summary>
-/// XxHash128 over everything that determines the effect of a request: method, route, path, conditions, time to live, media type and body, but
-/// not timeout or consistency level. It distinguishes a repetition from another request with the same key. It need not resist deliberate
-/// collisions, because such a client could simply repeat the first request.
+/// XxHash128 over everything that determines the effect of a request: method, route, path, conditions, time to live,
+/// media type and body, but not timeout or consistency level. It distinguishes a repetition from another request with
+/// the same key. It need not resist deliberate collisions, because such a client could simply repeat the first request.
 /// </summary>
 internal sealed class RequestHash
 {
@@ -19,8 +19,12 @@ internal sealed class RequestHash
     /// <param name="operation">Method and route.</param>
     public RequestHash(string operation) => Add(operation);
 
-    public static IdempotencyStamp? Stamp(string? key, string operation, string subject, ReadOnlySpan<byte> body = default) =>
-        key is null ? null : Stamp(key, new RequestHash(operation).Add(subject).Add(body));
+    public static IdempotencyStamp? Stamp(
+        string? key,
+        string operation,
+        string subject,
+        ReadOnlySpan<byte> body = default
+    ) => key is null ? null : Stamp(key, new RequestHash(operation).Add(subject).Add(body));
 
     public static IdempotencyStamp? Stamp(string? key, string keyspace, KeyWrite write)
     {
@@ -41,18 +45,14 @@ internal sealed class RequestHash
     {
         if (key is null)
             return null;
-        var hash = new RequestHash(write.Kind switch
-        {
-            EventualWriteKind.Put => "PUT /v1/kv",
-            EventualWriteKind.Delete => "DELETE /v1/kv",
-            _ => "POST /v1/crdt",
-        })
-            .Add(keyspace)
-            .Add(write.Key.Span)
-            .Add(write.Value.Span)
-            .Add(write.ContentType)
-            .Add(write.Context.Span)
-            .Add((ulong)(write.TimeToLive?.Ticks ?? 0));
+        var hash = new RequestHash(
+            write.Kind switch
+            {
+                EventualWriteKind.Put => "PUT /v1/kv",
+                EventualWriteKind.Delete => "DELETE /v1/kv",
+                _ => "POST /v1/crdt",
+            }
+        ).Add(keyspace).Add(write.Key.Span).Add(write.Value.Span).Add(write.ContentType).Add(write.Context.Span).Add((ulong)(write.TimeToLive?.Ticks ?? 0));
         if (write.Operation is { } operation)
         {
             hash.Add((ulong)operation.Action).Add(unchecked((ulong)operation.By)).Add((ulong)operation.Fields.Count);
@@ -63,7 +63,8 @@ internal sealed class RequestHash
         return Stamp(key, hash);
     }
 
-    private static IdempotencyStamp Stamp(string key, RequestHash hash) => new(key, hash.Finish(), default) { OtherKey = IdempotencyKey.OtherFormOf(key) };
+    private static IdempotencyStamp Stamp(string key, RequestHash hash) =>
+        new(key, hash.Finish(), default) { OtherKey = IdempotencyKey.OtherFormOf(key) };
 
     public RequestHash Add(string text) => Add(Encoding.UTF8.GetBytes(text));
 

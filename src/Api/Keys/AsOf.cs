@@ -5,14 +5,15 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Parses <c>?asOf=</c>: a timestamp (16 hex digits) or an RFC 3339 time. A time means the end of its millisecond, so that commits in that
-/// millisecond are visible.
+/// Parses <c>?asOf=</c>: a timestamp (16 hex digits) or an RFC 3339 time. A time means the end of its millisecond, so
+/// that commits in that millisecond are visible.
 /// </summary>
 internal static class AsOf
 {
     /// <summary>
-    /// How far a snapshot can be ahead of this machine's clock. After the nodes' clocks were set back, timestamps can stay ahead for up to a
-    /// day. Within this limit, the serving node refuses snapshots that are ahead of its timestamps.
+    /// How far a snapshot can be ahead of this machine's clock. After the nodes' clocks were set back, timestamps can
+    /// stay ahead for up to a day. Within this limit, the serving node refuses snapshots that are ahead of its
+    /// timestamps.
     /// </summary>
     public static readonly TimeSpan MaxAhead = TimeSpan.FromHours(24) + TimeSpan.FromSeconds(1);
 
@@ -30,28 +31,43 @@ internal static class AsOf
         if (text is null)
             return Timestamp.Zero;
         if (!TryParse(text, out var timestamp))
-            throw BadInput.Request($"asOf is '{QueryParameters.Shorten(text)}'; "
-                + "it must be a timestamp of 16 hex digits or an RFC 3339 time with its offset (write + as %2B).");
+            throw BadInput.Request(
+                $"asOf is '{QueryParameters.Shorten(text)}'; "
+                    + "it must be a timestamp of 16 hex digits or an RFC 3339 time with its offset (write + as %2B)."
+            );
         if (timestamp.IsZero)
             throw BadInput.Request("asOf is 0, which is before every version; it must be a timestamp above 0.");
         if (IsInFuture(timestamp, time))
-            throw BadInput.Request($"asOf is '{QueryParameters.Shorten(text)}', which is in the future; it must not be after the present.");
+            throw BadInput.Request(
+                $"asOf is '{QueryParameters.Shorten(text)}', which is in the future; it must not be after the present."
+            );
         return timestamp;
     }
 
     /// <summary>Parses both forms, without checking the bounds.</summary>
-    public static bool TryParse(string text, out Timestamp timestamp) => Timestamp.TryParse(text, out timestamp) || TryParseTime(text, out timestamp);
+    public static bool TryParse(string text, out Timestamp timestamp) =>
+        Timestamp.TryParse(text, out timestamp) || TryParseTime(text, out timestamp);
 
     /// <summary>Whether a snapshot is further ahead than timestamps can be.</summary>
-    public static bool IsInFuture(Timestamp timestamp, TimeProvider time) => timestamp.Milliseconds > time.GetUtcNow().Add(MaxAhead).ToUnixTimeMilliseconds();
+    public static bool IsInFuture(Timestamp timestamp, TimeProvider time) =>
+        timestamp.Milliseconds > time.GetUtcNow().Add(MaxAhead).ToUnixTimeMilliseconds();
 
     private static bool TryParseTime(string text, out Timestamp timestamp)
     {
         timestamp = default;
-        var hasOffset = text.EndsWith('Z') || text.EndsWith('z') || (text.Length > 6 && text[^6] is '+' or '-' && text[^3] == ':');
-        if (!hasOffset
-            || !DateTimeOffset.TryParseExact(text.ToUpperInvariant(), Formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
-            || time.ToUnixTimeMilliseconds() is < 0 or > Timestamp.MaxMilliseconds)
+        var hasOffset =
+            text.EndsWith('Z') || text.EndsWith('z') || (text.Length > 6 && text[^6] is '+' or '-' && text[^3] == ':');
+        if (
+            !hasOffset
+            || !DateTimeOffset.TryParseExact(
+                text.ToUpperInvariant(),
+                Formats,
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.None,
+                out var time
+            )
+            || time.ToUnixTimeMilliseconds() is < 0 or > Timestamp.MaxMilliseconds
+        )
             return false;
         timestamp = Timestamp.FromParts(time.ToUnixTimeMilliseconds(), ushort.MaxValue);
         return true;

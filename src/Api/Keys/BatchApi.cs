@@ -14,10 +14,17 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Runs many operations in one request, not atomically. The answer has status 200 and one result per operation, each with the status that a
-/// single request would have.
+/// Runs many operations in one request, not atomically. The answer has status 200 and one result per operation, each
+/// with the status that a single request would have.
 /// </summary>
-internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IEventualStates states, IKeyspaceDirectory directory, ApiOptions options, TimeProvider time)
+internal sealed class BatchApi(
+    IKeyValueStore store,
+    IEventualStore eventual,
+    IEventualStates states,
+    IKeyspaceDirectory directory,
+    ApiOptions options,
+    TimeProvider time
+)
 {
     private readonly BatchBinder _binder = new(directory, states, options, time);
 
@@ -30,8 +37,10 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         var timeout = KeyRequest.ReadTimeout(headers);
         var session = SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));
         if (Headers.Single(headers, Consistency.Header) is not null)
-            throw BadInput.Request($"{Consistency.Header} is not supported on batches. "
-                + "On strong keyspaces reads are linearizable and writes quorum; on eventual ones both are quorum.");
+            throw BadInput.Request(
+                $"{Consistency.Header} is not supported on batches. "
+                    + "On strong keyspaces reads are linearizable and writes quorum; on eventual ones both are quorum."
+            );
 
         var body = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var operations = Check(JsonBody.Parse(body, BatchJson.Default.BatchBody));
@@ -39,7 +48,14 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         var steps = await _binder.BindAsync(operations, Caller.Of(context), deadline.Left, context.RequestAborted);
         if (idempotencyKey is not null)
             SetStamps(steps, idempotencyKey, body);
-        var results = await new BatchRunner(store, eventual, states, steps, deadline, context.RequestAborted).RunAsync();
+        var results = await new BatchRunner(
+            store,
+            eventual,
+            states,
+            steps,
+            deadline,
+            context.RequestAborted
+        ).RunAsync();
         context.RequestAborted.ThrowIfCancellationRequested();
         await WriteAsync(context, steps, results, session);
         return null;
@@ -50,13 +66,19 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         if (body.Ops is not { } operations)
             throw BadInput.Request("The JSON body is wrong at $: ops is missing.");
         if (operations.Count > KeyLimits.MaxBatchOperations)
-            throw BadInput.Of(ErrorCode.RequestTooLarge, $"The batch has {operations.Count} operations; the limit is {KeyLimits.MaxBatchOperations}.");
+            throw BadInput.Of(
+                ErrorCode.RequestTooLarge,
+                $"The batch has {operations.Count} operations; the limit is {KeyLimits.MaxBatchOperations}."
+            );
         for (var i = 0; i < operations.Count; i++)
             BatchStep.CheckShape(operations[i], i);
         return operations!;
     }
 
-    /// <summary>Gives each write its own key, and the hash of the whole batch, so that operations of another batch do not count as repetitions.</summary>
+    /// <summary>
+    /// Gives each write its own key, and the hash of the whole batch, so that operations of another batch do not count
+    /// as repetitions.
+    /// </summary>
     private static void SetStamps(List<BatchStep> steps, string key, byte[] body)
     {
         var other = IdempotencyKey.OtherFormOf(key);
@@ -64,18 +86,37 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         {
             if (!steps[i].IsWrite)
                 continue;
-            var stamp = RequestHash.Stamp(IdempotencyKey.OfStep(key, i), "POST /v1/batch", i.ToString(CultureInfo.InvariantCulture), body)!;
-            steps[i] = steps[i] with { Idempotency = stamp with { OtherKey = other is null ? null : IdempotencyKey.OfStep(other, i) } };
+            var stamp = RequestHash.Stamp(
+                IdempotencyKey.OfStep(key, i),
+                "POST /v1/batch",
+                i.ToString(CultureInfo.InvariantCulture),
+                body
+            )!;
+            steps[i] = steps[i] with
+            {
+                Idempotency = stamp with { OtherKey = other is null ? null : IdempotencyKey.OfStep(other, i) },
+            };
         }
     }
 
-    private static async Task WriteAsync(HttpContext context, List<BatchStep> steps, BatchResult[] results, Timestamp session)
+    private static async Task WriteAsync(
+        HttpContext context,
+        List<BatchStep> steps,
+        BatchResult[] results,
+        Timestamp session
+    )
     {
         foreach (var result in results)
             session = Timestamp.Later(session, result.Write?.Version ?? result.Read?.ReadTimestamp ?? Timestamp.Zero);
         KeyHeaders.SetServed(context.Response.Headers, servedBy: null, session);
-        var repeated = results.Select(result => result.Write?.IsRepeated ?? result.EventualWrite?.IsRepeated).Where(repeated => repeated is not null).ToList();
-        IdempotencyKey.SetReplay(context.Response.Headers, repeated.Count > 0 && repeated.TrueForAll(each => each is true));
+        var repeated = results
+            .Select(result => result.Write?.IsRepeated ?? result.EventualWrite?.IsRepeated)
+            .Where(repeated => repeated is not null)
+            .ToList();
+        IdempotencyKey.SetReplay(
+            context.Response.Headers,
+            repeated.Count > 0 && repeated.TrueForAll(each => each is true)
+        );
         context.Response.ContentType = "application/json";
 
         await using var writer = new PacedJsonWriter(context);
@@ -103,14 +144,20 @@ internal sealed class BatchApi(IKeyValueStore store, IEventualStore eventual, IE
         }
         else if (result.Write is { } written)
         {
-            writer.WriteNumber("status"u8, step.Write!.Kind == WriteKind.Put ? KeysApi.StatusOfPut(written) : StatusCodes.Status204NoContent);
+            writer.WriteNumber(
+                "status"u8,
+                step.Write!.Kind == WriteKind.Put ? KeysApi.StatusOfPut(written) : StatusCodes.Status204NoContent
+            );
             writer.WriteString("version"u8, written.Version.ToString());
             if (written.IsRepeated)
                 writer.WriteBoolean("replay"u8, value: true);
         }
         else if (result.EventualWrite is { } merged)
         {
-            writer.WriteNumber("status"u8, step.IsPut ? EventualKeysApi.StatusOfPut(merged) : StatusCodes.Status204NoContent);
+            writer.WriteNumber(
+                "status"u8,
+                step.IsPut ? EventualKeysApi.StatusOfPut(merged) : StatusCodes.Status204NoContent
+            );
             writer.WriteString("version"u8, merged.Version.ToString());
             if (merged.IsRepeated)
                 writer.WriteBoolean("replay"u8, value: true);

@@ -9,9 +9,19 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Api.Keys;
 
 /// <summary>Converts operations with a valid shape to steps. Other errors become the failure of the step.</summary>
-internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates states, ApiOptions options, TimeProvider time)
+internal sealed class BatchBinder(
+    IKeyspaceDirectory directory,
+    IEventualStates states,
+    ApiOptions options,
+    TimeProvider time
+)
 {
-    public async ValueTask<List<BatchStep>> BindAsync(IReadOnlyList<BatchOperation> operations, Caller? caller, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<List<BatchStep>> BindAsync(
+        IReadOnlyList<BatchOperation> operations,
+        Caller? caller,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var found = new Dictionary<string, (KeyspaceDescriptor? Keyspace, Failure? Failure)>(StringComparer.Ordinal);
         var steps = new List<BatchStep>(operations.Count);
@@ -20,13 +30,20 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
             var name = BatchStep.KeyspaceOf(operation);
             if (!found.TryGetValue(name, out var there))
                 found.Add(name, there = await FindAsync(name, caller, timeout, cancellationToken));
-            steps.Add(there.Failure is { } failure ? BatchStep.Refused(failure) : Bind(operation, there.Keyspace!, caller));
+            steps.Add(
+                there.Failure is { } failure ? BatchStep.Refused(failure) : Bind(operation, there.Keyspace!, caller)
+            );
         }
 
         return steps;
     }
 
-    private async ValueTask<(KeyspaceDescriptor? Keyspace, Failure? Failure)> FindAsync(string name, Caller? caller, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<(KeyspaceDescriptor? Keyspace, Failure? Failure)> FindAsync(
+        string name,
+        Caller? caller,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -45,9 +62,13 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
         {
             var step = operation switch
             {
-                { Put: { } put } => keyspace.Family == KeyspaceFamily.Eventual ? BindEventual(put, keyspace) : BindStrong(put),
+                { Put: { } put } => keyspace.Family == KeyspaceFamily.Eventual
+                    ? BindEventual(put, keyspace)
+                    : BindStrong(put),
                 { Get: { } get } => BindGet(get, keyspace),
-                _ => keyspace.Family == KeyspaceFamily.Eventual ? BindEventual(operation.Delete!, keyspace) : BindStrong(operation.Delete!),
+                _ => keyspace.Family == KeyspaceFamily.Eventual
+                    ? BindEventual(operation.Delete!, keyspace)
+                    : BindStrong(operation.Delete!),
             };
             caller?.Require(step.Keyspace, step.Key, step.IsWrite);
             return caller is not null && step.Write is { } write ? step with { Write = caller.Sign(write) } : step;
@@ -73,7 +94,13 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
     {
         RefuseContext(put.Context);
         var (keyspace, key) = JsonOperands.Address(put.Keyspace!, put.Key, put.Key64, write: true);
-        var (value, contentType) = JsonOperands.Stored(put.Value, put.Json, put.Value64, put.ContentType, options.MaxValueBytes);
+        var (value, contentType) = JsonOperands.Stored(
+            put.Value,
+            put.Json,
+            put.Value64,
+            put.ContentType,
+            options.MaxValueBytes
+        );
         var condition = EntityTags.ParseWriteCondition(put.IfMatch, put.IfNoneMatch, quoted: false);
         var write = new KeyWrite(key, WriteKind.Put, value, contentType, condition, TimeToLive.Parse(put.Ttl));
         return new BatchStep(keyspace, key, write, Timestamp.Zero, Failure: null);
@@ -93,23 +120,44 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
         RequireValues(keyspace);
         RefuseConditions(put.IfMatch ?? put.IfNoneMatch);
         var (name, key) = JsonOperands.Address(put.Keyspace!, put.Key, put.Key64, write: true);
-        var (value, contentType) = JsonOperands.Stored(put.Value, put.Json, put.Value64, put.ContentType, Math.Min(options.MaxValueBytes, EventualLimits.MaxValueBytes));
-        return StepOf(keyspace, new EventualWrite
-        {
-            Key = key,
-            Kind = EventualWriteKind.Put,
-            Value = value,
-            ContentType = contentType,
-            Context = ContextText.Parse(put.Context, "context", key, states),
-            TimeToLive = TimeToLive.Parse(put.Ttl),
-        }, name, key);
+        var (value, contentType) = JsonOperands.Stored(
+            put.Value,
+            put.Json,
+            put.Value64,
+            put.ContentType,
+            Math.Min(options.MaxValueBytes, EventualLimits.MaxValueBytes)
+        );
+        return StepOf(
+            keyspace,
+            new EventualWrite
+            {
+                Key = key,
+                Kind = EventualWriteKind.Put,
+                Value = value,
+                ContentType = contentType,
+                Context = ContextText.Parse(put.Context, "context", key, states),
+                TimeToLive = TimeToLive.Parse(put.Ttl),
+            },
+            name,
+            key
+        );
     }
 
     private BatchStep BindEventual(BatchDelete delete, KeyspaceDescriptor keyspace)
     {
         RefuseConditions(delete.IfMatch);
         var (name, key) = JsonOperands.Address(delete.Keyspace!, delete.Key, delete.Key64, write: true);
-        return StepOf(keyspace, new EventualWrite { Key = key, Kind = EventualWriteKind.Delete, Context = ContextText.Parse(delete.Context, "context", key, states) }, name, key);
+        return StepOf(
+            keyspace,
+            new EventualWrite
+            {
+                Key = key,
+                Kind = EventualWriteKind.Delete,
+                Context = ContextText.Parse(delete.Context, "context", key, states),
+            },
+            name,
+            key
+        );
     }
 
     private static BatchStep StepOf(KeyspaceDescriptor keyspace, EventualWrite write, string name, byte[] key) =>
@@ -118,19 +166,25 @@ internal sealed class BatchBinder(IKeyspaceDirectory directory, IEventualStates 
     private static void RequireValues(KeyspaceDescriptor keyspace)
     {
         if (EventualRequest.IsCrdt(keyspace))
-            throw BadInput.Unsupported($"Keys of '{keyspace.Name}' have the data type {KeyspaceFinder.NameOf(keyspace.Conflict)}, not values; "
-                + $"use /v1/crdt/{keyspace.Name}/{{key}}.");
+            throw BadInput.Unsupported(
+                $"Keys of '{keyspace.Name}' have the data type {KeyspaceFinder.NameOf(keyspace.Conflict)}, not values; "
+                    + $"use /v1/crdt/{keyspace.Name}/{{key}}."
+            );
     }
 
     private static void RefuseConditions(string? condition)
     {
         if (condition is not null)
-            throw BadInput.Unsupported("Eventual keyspaces do not support ifMatch and ifNoneMatch; use context instead.");
+            throw BadInput.Unsupported(
+                "Eventual keyspaces do not support ifMatch and ifNoneMatch; use context instead."
+            );
     }
 
     private static void RefuseContext(string? context)
     {
         if (context is not null)
-            throw BadInput.Unsupported("context is only for eventual keyspaces, and this one is strong; use ifMatch or ifNoneMatch instead.");
+            throw BadInput.Unsupported(
+                "context is only for eventual keyspaces, and this one is strong; use ifMatch or ifNoneMatch instead."
+            );
     }
 }

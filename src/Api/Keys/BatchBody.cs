@@ -5,8 +5,10 @@ namespace GrainDb.Api.Keys;
 /// <summary>The body of <c>POST /v1/batch</c>.</summary>
 public sealed record BatchBody
 {
-    [Description("At most 1000 operations, each with exactly one of put, get and delete. Operations on the same key run in order, others in parallel. "
-        + "The batch is not atomic.")]
+    [Description(
+        "At most 1000 operations, each with exactly one of put, get and delete. "
+            + "Operations on the same key run in order, others in parallel. The batch is not atomic."
+    )]
     public List<BatchOperation?>? Ops { get; init; }
 }
 

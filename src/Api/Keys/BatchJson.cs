@@ -6,6 +6,7 @@ namespace GrainDb.Api.Keys;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(BatchBody))]
 internal sealed partial class BatchJson : JsonSerializerContext;

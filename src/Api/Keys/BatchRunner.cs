@@ -12,17 +12,20 @@ namespace GrainDb.Api.Keys;
 /// <param name="Write">The result of a write.</param>
 /// <param name="Read">The result of a read that found its key.</param>
 /// <param name="EventualWrite">The result of a write to an eventual keyspace.</param>
-/// <param name="EventualRead">The result of a read of an eventual keyspace that found its key, with the decoded content.</param>
+/// <param name="EventualRead">
+/// The result of a read of an eventual keyspace that found its key, with the decoded content.
+/// </param>
 internal readonly record struct BatchResult(
     Failure? Failure,
     WriteResult? Write,
     ReadResult? Read,
     EventualWriteResult? EventualWrite = null,
-    (EventualReadResult Result, EventualContent Content)? EventualRead = null);
+    (EventualReadResult Result, EventualContent Content)? EventualRead = null
+);
 
 /// <summary>
-/// Runs the steps of one batch: those of the same key one after the other, those of different keys in parallel, at most <see
-/// cref="MaxParallel"/> at once. Steps that have not begun at the deadline fail with outcome <c>notApplied</c>.
+/// Runs the steps of one batch: those of the same key one after the other, those of different keys in parallel, at most
+/// <see cref="MaxParallel"/> at once. Steps that have not begun at the deadline fail with outcome <c>notApplied</c>.
 /// </summary>
 internal sealed class BatchRunner(
     IKeyValueStore store,
@@ -30,9 +33,12 @@ internal sealed class BatchRunner(
     IEventualStates states,
     IReadOnlyList<BatchStep> steps,
     Deadline deadline,
-    CancellationToken cancellationToken)
+    CancellationToken cancellationToken
+)
 {
-    /// <summary>Most keys at the same time: enough to fill a commit batch, but too few to delay other requests.</summary>
+    /// <summary>
+    /// Most keys at the same time: enough to fill a commit batch, but too few to delay other requests.
+    /// </summary>
     public const int MaxParallel = 32;
 
     /// <summary>Most bytes of values in one answer.</summary>
@@ -53,7 +59,11 @@ internal sealed class BatchRunner(
 
         async Task WorkAsync()
         {
-            for (var queue = Interlocked.Increment(ref next); queue < queues.Count; queue = Interlocked.Increment(ref next))
+            for (
+                var queue = Interlocked.Increment(ref next);
+                queue < queues.Count;
+                queue = Interlocked.Increment(ref next)
+            )
             {
                 foreach (var index in queues[queue])
                     _results[index] = await RunAsync(steps[index]);
@@ -92,17 +102,37 @@ internal sealed class BatchRunner(
     {
         var left = deadline.Left;
         if (left == TimeSpan.Zero || cancellationToken.IsCancellationRequested)
-            return Failed(Failure.NotApplied(ErrorCode.Unavailable, "The time limit of the batch was over before this operation began."));
+            return Failed(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "The time limit of the batch was over before this operation began."
+                )
+            );
 
         if (step.Eventual is { } keyspace)
             return await RunAsync(step, keyspace, left);
         if (step.Write is { } write)
         {
-            var written = await store.WriteAsync(step.Keyspace, write, new WriteOptions(WriteLevel.Quorum, step.Idempotency), left, cancellationToken);
-            return written.Failure is { } failure ? Failed(failure) : new BatchResult(Failure: null, written, Read: null);
+            var written = await store.WriteAsync(
+                step.Keyspace,
+                write,
+                new WriteOptions(WriteLevel.Quorum, step.Idempotency),
+                left,
+                cancellationToken
+            );
+            return written.Failure is { } failure
+                ? Failed(failure)
+                : new BatchResult(Failure: null, written, Read: null);
         }
 
-        var read = await store.ReadAsync(step.Keyspace, step.Key, step.AsOf, ReadConsistency.Linearizable, left, cancellationToken);
+        var read = await store.ReadAsync(
+            step.Keyspace,
+            step.Key,
+            step.AsOf,
+            ReadConsistency.Linearizable,
+            left,
+            cancellationToken
+        );
         if (read.Failure is { } refused)
             return Failed(refused);
         if (!read.Found)
@@ -114,23 +144,45 @@ internal sealed class BatchRunner(
     {
         if (step.EventualWrite is { } write)
         {
-            var written = await eventual.WriteAsync(step.Keyspace, write, EventualLevels.DefaultOf(keyspace), step.Idempotency, left, cancellationToken);
-            return written.Failure is { } failure ? Failed(failure) : new BatchResult(Failure: null, Write: null, Read: null, written);
+            var written = await eventual.WriteAsync(
+                step.Keyspace,
+                write,
+                EventualLevels.DefaultOf(keyspace),
+                step.Idempotency,
+                left,
+                cancellationToken
+            );
+            return written.Failure is { } failure
+                ? Failed(failure)
+                : new BatchResult(Failure: null, Write: null, Read: null, written);
         }
 
-        var read = await eventual.ReadAsync(step.Keyspace, step.Key, EventualLevels.DefaultOf(keyspace), left, cancellationToken);
+        var read = await eventual.ReadAsync(
+            step.Keyspace,
+            step.Key,
+            EventualLevels.DefaultOf(keyspace),
+            left,
+            cancellationToken
+        );
         if (read.Failure is { } refused)
             return Failed(refused);
         var content = states.Read(keyspace.Conflict, read.State, read.Now);
         return content.Exists
-            ? CheckSize(content.Values.Sum(value => (long)value.Value.Length)) ?? new BatchResult(Failure: null, Write: null, Read: null, EventualWrite: null, (read, content))
+            ? CheckSize(content.Values.Sum(value => (long)value.Value.Length))
+                ?? new BatchResult(Failure: null, Write: null, Read: null, EventualWrite: null, (read, content))
             : Failed(KeyAnswers.NotFound(Timestamp.Zero));
     }
 
-    private BatchResult? CheckSize(long bytes) => Interlocked.Add(ref _returnedBytes, bytes) > MaxReturnedBytes
-        ? Failed(Failure.NotApplied(ErrorCode.RequestTooLarge, $"The values of this batch have more than {MaxReturnedBytes} bytes; "
-            + "read this one in another request."))
-        : null;
+    private BatchResult? CheckSize(long bytes) =>
+        Interlocked.Add(ref _returnedBytes, bytes) > MaxReturnedBytes
+            ? Failed(
+                Failure.NotApplied(
+                    ErrorCode.RequestTooLarge,
+                    $"The values of this batch have more than {MaxReturnedBytes} bytes; "
+                        + "read this one in another request."
+                )
+            )
+            : null;
 
     private static BatchResult Failed(Failure failure) => new(failure, Write: null, Read: null);
 }

@@ -28,17 +28,23 @@ internal sealed record BatchStep(string Keyspace, byte[] Key, KeyWrite? Write, T
     public bool IsPut => Write is { Kind: WriteKind.Put } || EventualWrite is { Kind: EventualWriteKind.Put };
 
     /// <summary>
-    /// Checks the shape of an operation: its members, and that it has one value. An invalid shape fails the whole batch before anything runs.
+    /// Checks the shape of an operation: its members, and that it has one value. An invalid shape fails the whole batch
+    /// before anything runs.
     /// </summary>
     public static void CheckShape(BatchOperation? operation, int index)
     {
-        var given = (operation?.Put is null ? 0 : 1) + (operation?.Get is null ? 0 : 1) + (operation?.Delete is null ? 0 : 1);
+        var given =
+            (operation?.Put is null ? 0 : 1) + (operation?.Get is null ? 0 : 1) + (operation?.Delete is null ? 0 : 1);
         if (given != 1)
             throw Wrong(index, "must have exactly one of put, get and delete");
         var problem = operation switch
         {
             { Put: { } put } => JsonOperands.AddressProblem(put.Keyspace, put.Key, put.Key64)
-                ?? (JsonOperands.HasOneValue(put.Value, put.Json, put.Value64) ? null : "needs exactly one of value, json and value64"),
+                ?? (
+                    JsonOperands.HasOneValue(put.Value, put.Json, put.Value64)
+                        ? null
+                        : "needs exactly one of value, json and value64"
+                ),
             { Get: { } get } => JsonOperands.AddressProblem(get.Keyspace, get.Key, get.Key64),
             _ => JsonOperands.AddressProblem(operation!.Delete!.Keyspace, operation.Delete.Key, operation.Delete.Key64),
         };
@@ -48,7 +54,9 @@ internal sealed record BatchStep(string Keyspace, byte[] Key, KeyWrite? Write, T
 
     public static BatchStep Refused(Failure failure) => new("", [], Write: null, Timestamp.Zero, failure);
 
-    public static string KeyspaceOf(BatchOperation operation) => (operation.Put?.Keyspace ?? operation.Get?.Keyspace ?? operation.Delete?.Keyspace)!;
+    public static string KeyspaceOf(BatchOperation operation) =>
+        (operation.Put?.Keyspace ?? operation.Get?.Keyspace ?? operation.Delete?.Keyspace)!;
 
-    private static GrainDbException Wrong(int index, string what) => BadInput.Request($"The JSON body is wrong at $.ops[{index}]: the operation {what}.");
+    private static GrainDbException Wrong(int index, string what) =>
+        BadInput.Request($"The JSON body is wrong at $.ops[{index}]: the operation {what}.");
 }

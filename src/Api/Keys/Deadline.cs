@@ -12,19 +12,26 @@ internal sealed class Deadline : IDisposable
 
     private Deadline(CancellationTokenSource source, TimeSpan timeout) => (_source, _timeout) = (source, timeout);
 
-    /// <summary>For calls without a timeout parameter: cancelled after the time limit, or when the client disconnects.</summary>
+    /// <summary>
+    /// For calls without a timeout parameter: cancelled after the time limit, or when the client disconnects.
+    /// </summary>
     public CancellationToken Token => _source.Token;
 
     /// <summary>For calls with a timeout parameter; never negative.</summary>
     public TimeSpan Left => _timeout - Stopwatch.GetElapsedTime(_started) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>Starts a deadline by the request's header, or the default.</summary>
-    public static Deadline Start(HttpContext context) => Start(context, KeyRequest.ReadTimeout(context.Request.Headers));
+    public static Deadline Start(HttpContext context) =>
+        Start(context, KeyRequest.ReadTimeout(context.Request.Headers));
 
     /// <summary>Starts a deadline for long operations, by the request's header, or the longest timeout.</summary>
-    public static Deadline StartLong(HttpContext context) => Start(
-        context,
-        context.Request.Headers.ContainsKey(KeyRequest.TimeoutHeader) ? KeyRequest.ReadTimeout(context.Request.Headers) : KeyRequest.MaxTimeout);
+    public static Deadline StartLong(HttpContext context) =>
+        Start(
+            context,
+            context.Request.Headers.ContainsKey(KeyRequest.TimeoutHeader)
+                ? KeyRequest.ReadTimeout(context.Request.Headers)
+                : KeyRequest.MaxTimeout
+        );
 
     /// <summary>Starts a deadline by a timeout that was read before.</summary>
     public static Deadline Start(HttpContext context, TimeSpan timeout)

@@ -7,8 +7,8 @@ using Microsoft.Net.Http.Headers;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Parses and formats <c>ETag</c>, <c>If-Match</c> and <c>If-None-Match</c>. A version has 16 hex digits in quotes. Writes support one version
-/// or <c>*</c>. Reads also support lists and weak tags (RFC 9110).
+/// Parses and formats <c>ETag</c>, <c>If-Match</c> and <c>If-None-Match</c>. A version has 16 hex digits in quotes.
+/// Writes support one version or <c>*</c>. Reads also support lists and weak tags (RFC 9110).
 /// </summary>
 internal static class EntityTags
 {
@@ -17,7 +17,9 @@ internal static class EntityTags
     public static string Format(Timestamp version) => $"\"{version}\"";
 
     /// <summary>Reads the condition of a write from its headers.</summary>
-    /// <exception cref="Interfaces.Errors.GrainDbException">The headers are malformed or contradict each other.</exception>
+    /// <exception cref="Interfaces.Errors.GrainDbException">
+    /// The headers are malformed or contradict each other.
+    /// </exception>
     public static WriteCondition ReadWriteCondition(IHeaderDictionary headers)
     {
         var ifMatch = Headers.Single(headers.IfMatch, "If-Match");
@@ -25,7 +27,9 @@ internal static class EntityTags
         return ParseWriteCondition(ifMatch, ifNoneMatch, quoted: true);
     }
 
-    /// <summary>Parses the condition of a write, from headers or from an operation of a batch, where quotes are optional.</summary>
+    /// <summary>
+    /// Parses the condition of a write, from headers or from an operation of a batch, where quotes are optional.
+    /// </summary>
     public static WriteCondition ParseWriteCondition(string? ifMatch, string? ifNoneMatch, bool quoted)
     {
         if (ifMatch is null && ifNoneMatch is null)
@@ -36,8 +40,10 @@ internal static class EntityTags
         {
             return ifNoneMatch.AsSpan().Trim() is "*"
                 ? new WriteCondition(ConditionKind.NotExists, Timestamp.Zero)
-                : throw BadInput.Request($"If-None-Match is '{QueryParameters.Shorten(ifNoneMatch)}'; "
-                    + "on a write it must be *, which means that the key must not exist.");
+                : throw BadInput.Request(
+                    $"If-None-Match is '{QueryParameters.Shorten(ifNoneMatch)}'; "
+                        + "on a write it must be *, which means that the key must not exist."
+                );
         }
 
         var match = ifMatch.AsSpan().Trim();
@@ -45,7 +51,10 @@ internal static class EntityTags
             return new WriteCondition(ConditionKind.Exists, Timestamp.Zero);
         if (TryParseVersion(match, quoted, out var version))
             return new WriteCondition(ConditionKind.VersionEquals, version);
-        throw BadInput.Request($"If-Match is '{QueryParameters.Shorten(ifMatch!)}'; it must be * or one version: 16 hex digits in quotes, as in ETag.");
+        throw BadInput.Request(
+            $"If-Match is '{QueryParameters.Shorten(ifMatch!)}'; it must be * or one version: "
+                + "16 hex digits in quotes, as in ETag."
+        );
     }
 
     /// <summary>Reads the precondition of a read from its headers; null without one.</summary>
@@ -53,7 +62,10 @@ internal static class EntityTags
     {
         if (headers.IfMatch.Count == 0 && headers.IfNoneMatch.Count == 0)
             return null;
-        return new(ParseList(headers.IfMatch, HeaderNames.IfMatch), ParseList(headers.IfNoneMatch, HeaderNames.IfNoneMatch));
+        return new(
+            ParseList(headers.IfMatch, HeaderNames.IfMatch),
+            ParseList(headers.IfNoneMatch, HeaderNames.IfNoneMatch)
+        );
     }
 
     private static EntityTagList? ParseList(StringValues values, string name)
@@ -63,11 +75,15 @@ internal static class EntityTags
         if (string.IsNullOrWhiteSpace(values))
             return new EntityTagList(Any: false, []);
         if (!EntityTagHeaderValue.TryParseStrictList(values!, out var tags))
-            throw BadInput.Request($"{name} is '{QueryParameters.Shorten(values!)}'; it must be * or versions in quotes, separated by commas.");
+            throw BadInput.Request(
+                $"{name} is '{QueryParameters.Shorten(values!)}'; "
+                    + "it must be * or versions in quotes, separated by commas."
+            );
         var versions = new List<Timestamp>();
         foreach (var tag in tags)
         {
-            // Ignore tags that are not versions, because they match nothing. Also ignore weak tags in If-Match, which uses strong comparison.
+            // Ignore tags that are not versions, because they match nothing. Also ignore weak tags in If-Match, which
+            // uses strong comparison.
             if (TryParseVersion(tag.Tag, quoted: true, out var version) && !(tag.IsWeak && name == HeaderNames.IfMatch))
                 versions.Add(version);
         }

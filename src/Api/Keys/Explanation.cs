@@ -45,20 +45,21 @@ public sealed record ReadExplanation
     [Description("Why the replicas' status is not known; null when it is.")]
     public required string? ReplicasDetail { get; init; }
 
-    internal static ReadExplanation Of(ReadLevel level, ReadResult result, RangeStatus? range, string? unknown) => new()
-    {
-        Level = Consistency.NameOf(level),
-        Found = result.Found,
-        Version = result.Found ? result.Version.ToString() : null,
-        ContentType = result.Found ? MediaType.ToServe(result.ContentType) : null,
-        ServedBy = ServedByView.Of(result.ServedBy),
-        ReadTimestamp = result.ReadTimestamp.ToString(),
-        StalenessMs = KeyHeaders.StalenessOf(result.Staleness, result.ServedBy),
-        Leader = range?.Leader,
-        Epoch = range?.Epoch.Value,
-        Replicas = range is null ? [] : [.. range.Replicas.Select(ReplicaView.Of)],
-        ReplicasDetail = unknown,
-    };
+    internal static ReadExplanation Of(ReadLevel level, ReadResult result, RangeStatus? range, string? unknown) =>
+        new()
+        {
+            Level = Consistency.NameOf(level),
+            Found = result.Found,
+            Version = result.Found ? result.Version.ToString() : null,
+            ContentType = result.Found ? MediaType.ToServe(result.ContentType) : null,
+            ServedBy = ServedByView.Of(result.ServedBy),
+            ReadTimestamp = result.ReadTimestamp.ToString(),
+            StalenessMs = KeyHeaders.StalenessOf(result.Staleness, result.ServedBy),
+            Leader = range?.Leader,
+            Epoch = range?.Epoch.Value,
+            Replicas = range is null ? [] : [.. range.Replicas.Select(ReplicaView.Of)],
+            ReplicasDetail = unknown,
+        };
 }
 
 /// <summary>The reply of one replica to a write.</summary>
@@ -81,16 +82,26 @@ public sealed record WriteExplanation
 
     public required ServedByView? ServedBy { get; init; }
 
-    [Description("The replies of the replicas up to the answer; empty when not known. The write is committed once a majority has replied ok.")]
+    [Description(
+        "The replies of the replicas up to the answer; empty when not known. "
+            + "The write is committed once a majority has replied ok."
+    )]
     public required IReadOnlyList<ReplicaVoteView> Replicas { get; init; }
 
-    internal static WriteExplanation Of(WriteLevel level, WriteResult result) => new()
-    {
-        Level = Consistency.NameOf(level),
-        Version = result.Version.ToString(),
-        Existed = result.Existed,
-        ServedBy = ServedByView.Of(result.ServedBy),
-        Replicas = [.. result.Replicas.Select(vote => new ReplicaVoteView(
-            vote.Node, KeyHeaders.NameOf(vote.Reply), vote.Lsn == default ? null : vote.Lsn.Value))],
-    };
+    internal static WriteExplanation Of(WriteLevel level, WriteResult result) =>
+        new()
+        {
+            Level = Consistency.NameOf(level),
+            Version = result.Version.ToString(),
+            Existed = result.Existed,
+            ServedBy = ServedByView.Of(result.ServedBy),
+            Replicas =
+            [
+                .. result.Replicas.Select(vote => new ReplicaVoteView(
+                    vote.Node,
+                    KeyHeaders.NameOf(vote.Reply),
+                    vote.Lsn == default ? null : vote.Lsn.Value
+                )),
+            ],
+        };
 }

@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Makes every GET route support HEAD, also routes of the host: changes the method to GET before routing, and the server sends no body. Single
-/// keys have their own HEAD route, so that metrics count it separately.
+/// Makes every GET route support HEAD, also routes of the host: changes the method to GET before routing, and the
+/// server sends no body. Single keys have their own HEAD route, so that metrics count it separately.
 /// </summary>
 internal sealed class HeadMiddleware(RequestDelegate next)
 {
@@ -15,12 +15,15 @@ internal sealed class HeadMiddleware(RequestDelegate next)
     public Task InvokeAsync(HttpContext context) =>
         HttpMethods.IsHead(context.Request.Method) && !NamesOneKey(context) ? AsGetAsync(context) : next(context);
 
-    /// <summary>Whether the request is a HEAD, so that the server drops the body. For answers that would not end by themselves.</summary>
+    /// <summary>
+    /// Whether the request is a HEAD, so that the server drops the body. For answers that would not end by themselves.
+    /// </summary>
     public static bool IsHead(HttpContext context) => context.Features.Get<Mark>() is not null;
 
     private static bool NamesOneKey(HttpContext context) =>
         KeyTarget.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out var target)
-        && target.Root == KeyRoot.Keys && KeyRouteDocs.NamesKey(context);
+        && target.Root == KeyRoot.Keys
+        && KeyRouteDocs.NamesKey(context);
 
     private async Task AsGetAsync(HttpContext context)
     {

@@ -9,7 +9,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Keys;
 
-/// <summary>Lists the retained versions of a key, newest first, in pages. For a key without versions the list is empty.</summary>
+/// <summary>
+/// Lists the retained versions of a key, newest first, in pages. For a key without versions the list is empty.
+/// </summary>
 /// <param name="store">The versions.</param>
 /// <param name="keys">The names of writers; null in a host that has no API keys.</param>
 internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null)
@@ -18,11 +20,24 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
 
     public async ValueTask<Failure?> GetAsync(HttpContext context)
     {
-        var request = KeyRequest.Read(context, write: false, KeyRequest.Key64Parameter, Consistency.Parameter, KeyRequest.ExplainParameter, LimitParameter, ScanQueries.CursorParameter);
+        var request = KeyRequest.Read(
+            context,
+            write: false,
+            KeyRequest.Key64Parameter,
+            Consistency.Parameter,
+            KeyRequest.ExplainParameter,
+            LimitParameter,
+            ScanQueries.CursorParameter
+        );
         request.RefuseExplain();
         var key = request.RequireKey();
-        var before = request.Query.Text(ScanQueries.CursorParameter) is { } cursor ? HistoryCursor.Parse(cursor, request.Keyspace, key) : Timestamp.Zero;
-        var query = new HistoryQuery(before, request.Query.Integer(LimitParameter, KeyLimits.MaxHistoryVersions, 1, KeyLimits.MaxHistoryVersions));
+        var before = request.Query.Text(ScanQueries.CursorParameter) is { } cursor
+            ? HistoryCursor.Parse(cursor, request.Keyspace, key)
+            : Timestamp.Zero;
+        var query = new HistoryQuery(
+            before,
+            request.Query.Integer(LimitParameter, KeyLimits.MaxHistoryVersions, 1, KeyLimits.MaxHistoryVersions)
+        );
         var result = await store.HistoryAsync(request.Keyspace, key, query, request.Timeout, context.RequestAborted);
         if (result.Failure is not null)
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: !before.IsZero);
@@ -41,7 +56,10 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
 
         writer.Json.WriteEndArray();
         if (result.HasMore)
-            writer.Json.WriteString("cursor"u8, HistoryCursor.Format(request.Keyspace, key, result.Versions[^1].Version));
+            writer.Json.WriteString(
+                "cursor"u8,
+                HistoryCursor.Format(request.Keyspace, key, result.Versions[^1].Version)
+            );
         writer.Json.WriteString("gcThreshold"u8, result.GcThreshold.ToString());
         writer.Json.WriteEndObject();
         await writer.FlushAsync();

@@ -6,7 +6,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// The position where the next page of a key's history begins. It is the <see cref="OpaqueText"/> of these fields, big-endian:
+/// The position where the next page of a key's history begins. It is the <see cref="OpaqueText"/> of these fields,
+/// big-endian:
 /// <code>
 /// u8 version, 2 · 8 bytes hash of keyspace and key · u64 the oldest version of the previous page
 /// </code>
@@ -32,9 +33,15 @@ internal static class HistoryCursor
             throw BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
         return BinaryPrimitives.ReadUInt64BigEndian(body[1..]) == Hash(keyspace, key)
             ? new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(body[9..]))
-            : throw BadInput.Request("The cursor belongs to the history of another key. Use it only with the key of the request that returned it.");
+            : throw BadInput.Request(
+                "The cursor belongs to the history of another key. "
+                    + "Use it only with the key of the request that returned it."
+            );
     }
 
     private static ulong Hash(string keyspace, byte[] key) =>
-        ScanCursor.Hash(keyspace, new ScanQuery(key, End: null, Timestamp.Zero, Limit: 1, Reverse: false, KeysOnly: false, ResumeKey: null));
+        ScanCursor.Hash(
+            keyspace,
+            new ScanQuery(key, End: null, Timestamp.Zero, Limit: 1, Reverse: false, KeysOnly: false, ResumeKey: null)
+        );
 }

@@ -9,30 +9,37 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Reads keys and values of operations in JSON bodies. A key is <c>key</c> or <c>key64</c>, or both, as in answers with keys that a URL path cannot contain. A
-/// value is <c>value</c>, <c>json</c> or <c>value64</c>. Callers first check the shape, which is the set of members, and then the content.
+/// Reads keys and values of operations in JSON bodies. A key is <c>key</c> or <c>key64</c>, or both, as in answers with
+/// keys that a URL path cannot contain. A value is <c>value</c>, <c>json</c> or <c>value64</c>. Callers first check the
+/// shape, which is the set of members, and then the content.
 /// </summary>
 internal static class JsonOperands
 {
     /// <summary>Checks the shape of an address. Returns what is wrong; null if it is valid.</summary>
-    public static string? AddressProblem(string? keyspace, string? key, string? key64) => (keyspace, key, key64) switch
-    {
-        (null, _, _) => "names no keyspace",
-        (_, null, null) => "needs exactly one of key and key64",
-        (_, not null, not null) when !IsSame(key, key64) => "needs exactly one of key and key64: here they name different keys",
-        _ => null,
-    };
+    public static string? AddressProblem(string? keyspace, string? key, string? key64) =>
+        (keyspace, key, key64) switch
+        {
+            (null, _, _) => "names no keyspace",
+            (_, null, null) => "needs exactly one of key and key64",
+            (_, not null, not null) when !IsSame(key, key64) =>
+                "needs exactly one of key and key64: here they name different keys",
+            _ => null,
+        };
 
     private static bool IsSame(string key, string key64) =>
-        KeyDecoder.TryDecodeBase64(key64, KeyRequest.Key64Parameter, out var bytes, out _) && bytes.AsSpan().SequenceEqual(Encoding.UTF8.GetBytes(key));
+        KeyDecoder.TryDecodeBase64(key64, KeyRequest.Key64Parameter, out var bytes, out _)
+        && bytes.AsSpan().SequenceEqual(Encoding.UTF8.GetBytes(key));
 
-    public static bool HasOneValue(string? value, JsonElement json, string? value64) => CountValues(value, json, value64) == 1;
+    public static bool HasOneValue(string? value, JsonElement json, string? value64) =>
+        CountValues(value, json, value64) == 1;
 
     public static int CountValues(string? value, JsonElement json, string? value64) =>
         (value is null ? 0 : 1) + (value64 is null ? 0 : 1) + (HasJson(json) ? 1 : 0);
 
     /// <summary>Reads keyspace and key from an address with a valid shape.</summary>
-    /// <exception cref="GrainDbException">The keyspace or key is invalid, or clients cannot write to the keyspace.</exception>
+    /// <exception cref="GrainDbException">
+    /// The keyspace or key is invalid, or clients cannot write to the keyspace.
+    /// </exception>
     public static (string Keyspace, byte[] Key) Address(string keyspace, string? key, string? key64, bool write)
     {
         KeyAddress.CheckKeyspace(keyspace);
@@ -42,12 +49,16 @@ internal static class JsonOperands
         return KeyDecoder.CheckLength(bytes) is { } wrong ? throw new GrainDbException(wrong) : (keyspace, bytes);
     }
 
-    /// <summary>Reads bytes from text or, if that is null, from base64url. They can be empty, or longer than a key.</summary>
+    /// <summary>
+    /// Reads bytes from text or, if that is null, from base64url. They can be empty, or longer than a key.
+    /// </summary>
     public static byte[] Bytes(string? text, string? base64, string base64Name)
     {
         if (text is not null)
             return Encoding.UTF8.GetBytes(text);
-        return KeyDecoder.TryDecodeBase64(base64, base64Name, out var bytes, out var failure) ? bytes : throw new GrainDbException(failure);
+        return KeyDecoder.TryDecodeBase64(base64, base64Name, out var bytes, out var failure)
+            ? bytes
+            : throw new GrainDbException(failure);
     }
 
     /// <summary>Reads the bytes of a value with a valid shape.</summary>
@@ -66,13 +77,34 @@ internal static class JsonOperands
         return bytes;
     }
 
-    /// <summary>Reads the value of a put and its media type. By default the media type follows from the form of the value.</summary>
-    public static (byte[] Value, string ContentType) Stored(string? value, JsonElement json, string? value64, string? contentType, int maxValueBytes)
+    /// <summary>
+    /// Reads the value of a put and its media type. By default the media type follows from the form of the value.
+    /// </summary>
+    public static (byte[] Value, string ContentType) Stored(
+        string? value,
+        JsonElement json,
+        string? value64,
+        string? contentType,
+        int maxValueBytes
+    )
     {
         var bytes = Value(value, json, value64);
         if (bytes.Length > maxValueBytes)
-            throw BadInput.Of(ErrorCode.ValueTooLarge, $"The value has {bytes.Length} bytes; the limit is {maxValueBytes}.");
-        return (bytes, MediaType.Check(contentType ?? (HasJson(json) ? MediaType.Json : value is not null ? MediaType.Text : "")));
+            throw BadInput.Of(
+                ErrorCode.ValueTooLarge,
+                $"The value has {bytes.Length} bytes; the limit is {maxValueBytes}."
+            );
+        return (
+            bytes,
+            MediaType.Check(
+                contentType
+                    ?? (
+                        HasJson(json) ? MediaType.Json
+                        : value is not null ? MediaType.Text
+                        : ""
+                    )
+            )
+        );
     }
 
     private static bool HasJson(JsonElement json) => json.ValueKind != JsonValueKind.Undefined;

@@ -13,15 +13,26 @@ namespace GrainDb.Api.Keys;
 /// <param name="Key">1 to 4096 bytes; null when the request names no key (a scan).</param>
 /// <param name="Query">The decoded query.</param>
 /// <param name="Transaction">The transaction in the path; none outside transactions.</param>
-internal readonly record struct KeyAddress(string Keyspace, byte[]? Key, QueryParameters Query, TransactionId Transaction)
+internal readonly record struct KeyAddress(
+    string Keyspace,
+    byte[]? Key,
+    QueryParameters Query,
+    TransactionId Transaction
+)
 {
     public static KeyAddress Read(HttpContext context, bool write, params ReadOnlySpan<string> known)
     {
         var raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         if (!KeyTarget.TryParse(raw, out var target))
-            throw BadInput.Of(ErrorCode.RouteNotFound, "The path before the key must not have escapes, dot segments or double slashes.");
+            throw BadInput.Of(
+                ErrorCode.RouteNotFound,
+                "The path before the key must not have escapes, dot segments or double slashes."
+            );
 
-        var transaction = target.Root == KeyRoot.Transaction ? TransactionRequest.ParseId(target.Transaction.ToString()) : TransactionId.None;
+        var transaction =
+            target.Root == KeyRoot.Transaction
+                ? TransactionRequest.ParseId(target.Transaction.ToString())
+                : TransactionId.None;
         var keyspace = ReadKeyspace(target.Keyspace);
         if (write)
             RefuseSystem(keyspace);
@@ -41,16 +52,26 @@ internal readonly record struct KeyAddress(string Keyspace, byte[]? Key, QueryPa
 
     /// <summary>Returns the key; fails if the request has none.</summary>
     public byte[] RequireKey() =>
-        Key ?? throw BadInput.Key("The request has no key. Put it after the keyspace in the path, or send it as base64url in key64.");
+        Key
+        ?? throw BadInput.Key(
+            "The request has no key. Put it after the keyspace in the path, or send it as base64url in key64."
+        );
 
-    public static string CheckKeyspace(string name) => KeyspaceName.IsValid(name)
-        ? name
-        : throw BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'; a name must be {KeyspaceName.Rule}.");
+    public static string CheckKeyspace(string name) =>
+        KeyspaceName.IsValid(name)
+            ? name
+            : throw BadInput.Of(
+                ErrorCode.KeyspaceNotFound,
+                $"There is no keyspace '{QueryParameters.Shorten(name)}'; a name must be {KeyspaceName.Rule}."
+            );
 
     public static void RefuseSystem(string keyspace)
     {
         if (keyspace.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal))
-            throw BadInput.Of(ErrorCode.Forbidden, $"The keyspace '{keyspace}' is read-only: it belongs to the system.");
+            throw BadInput.Of(
+                ErrorCode.Forbidden,
+                $"The keyspace '{keyspace}' is read-only: it belongs to the system."
+            );
     }
 
     private static string ReadKeyspace(ReadOnlySpan<char> encoded)

@@ -8,12 +8,14 @@ namespace GrainDb.Api.Keys;
 /// <summary>One page of a scan.</summary>
 public sealed record ScanPage(
     IReadOnlyList<ScanRow> Items,
-    [property: Description("Send it as ?cursor= with the same query for the next page; absent on the last page.")] string? Cursor,
-    [property: Description("The snapshot of all pages.")] string ReadTimestamp);
+    [property: Description("Send it as ?cursor= with the same query for the next page; absent on the last page.")]
+        string? Cursor,
+    [property: Description("The snapshot of all pages.")] string ReadTimestamp
+);
 
 /// <summary>
-/// One row. It has the key as key or key64, or as both if it is text that a URL path cannot contain. Without keysOnly it has the value as value,
-/// json or value64. It has no version if the scanning transaction wrote it itself.
+/// One row. It has the key as key or key64, or as both if it is text that a URL path cannot contain. Without keysOnly
+/// it has the value as value, json or value64. It has no version if the scanning transaction wrote it itself.
 /// </summary>
 public sealed record ScanRow(
     string? Key,
@@ -22,7 +24,8 @@ public sealed record ScanRow(
     [property: Description("The value, if its content type is JSON and it is valid JSON.")] JsonElement? Json,
     [property: Description("The value as base64url, if it is not UTF-8.")] string? Value64,
     string? Version,
-    string ContentType)
+    string ContentType
+)
 {
     [Description("When it expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
@@ -44,7 +47,8 @@ public sealed record HistoryRow(
     string? Value,
     JsonElement? Json,
     string? Value64,
-    [property: Description("When it expires, RFC 3339; absent for never.")] string? ExpiresAt)
+    [property: Description("When it expires, RFC 3339; absent for never.")] string? ExpiresAt
+)
 {
     [Description("The API key that wrote it; absent if the request had none.")]
     public VersionWriter? Writer { get; init; }
@@ -57,8 +61,13 @@ public sealed record VersionWriter(string Id)
     public string? Name { get; init; }
 }
 
-/// <summary>The concurrent values of a key of an eventual keyspace, and the context for the write that replaces them.</summary>
-public sealed record Siblings([property: System.Text.Json.Serialization.JsonPropertyName("siblings")] IReadOnlyList<SiblingRow> Values, string Context);
+/// <summary>
+/// The concurrent values of a key of an eventual keyspace, and the context for the write that replaces them.
+/// </summary>
+public sealed record Siblings(
+    [property: System.Text.Json.Serialization.JsonPropertyName("siblings")] IReadOnlyList<SiblingRow> Values,
+    string Context
+);
 
 /// <summary>One of several concurrent values.</summary>
 public sealed record SiblingRow(
@@ -67,7 +76,8 @@ public sealed record SiblingRow(
     string? Value64,
     string ContentType,
     string Version,
-    [property: Description("The dot of the write that stored it.")] string Dot)
+    [property: Description("The dot of the write that stored it.")] string Dot
+)
 {
     [Description("When it expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
@@ -76,23 +86,30 @@ public sealed record SiblingRow(
 /// <summary>One result per operation, in order.</summary>
 public sealed record BatchResults(IReadOnlyList<BatchResultRow> Results);
 
-/// <summary>The result of one operation: the status that a single request would have, and its version and value, or its error.</summary>
+/// <summary>
+/// The result of one operation: the status that a single request would have, and its version and value, or its error.
+/// </summary>
 public sealed record BatchResultRow(
     int Status,
     string? Version,
-    [property: Description("true: the write had already taken effect, and this is its original result. Otherwise absent.")] bool? Replay,
+    [property: Description(
+        "true: the write had already taken effect, and this is its original result. Otherwise absent."
+    )]
+        bool? Replay,
     string? ContentType,
     string? Value,
     JsonElement? Json,
     string? Value64,
-    [property: Description("Status 300: the concurrent values of a key of an eventual keyspace.")] IReadOnlyList<SiblingRow>? Siblings,
+    [property: Description("Status 300: the concurrent values of a key of an eventual keyspace.")]
+        IReadOnlyList<SiblingRow>? Siblings,
     [property: Description("In eventual keyspaces: the context for the next write of the key.")] string? Context,
     string? Code,
     string? Outcome,
     string? Detail,
     bool? Retryable,
     string? CurrentVersion,
-    string? GcThreshold)
+    string? GcThreshold
+)
 {
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }

@@ -28,10 +28,18 @@ internal static class KeyHeaders
 
     /// <param name="headers">The response's headers.</param>
     /// <param name="read">The snapshot that was read.</param>
-    /// <param name="staleness">Highest possible age of the snapshot; null from the leader, and if a follower does not know it.</param>
+    /// <param name="staleness">
+    /// Highest possible age of the snapshot; null from the leader, and if a follower does not know it.
+    /// </param>
     /// <param name="servedBy">The replica that answered; null if none was reached.</param>
     /// <param name="session">Timestamp of the request's session token; zero for none.</param>
-    public static void SetRead(IHeaderDictionary headers, Timestamp read, TimeSpan? staleness, ServedBy? servedBy, Timestamp session)
+    public static void SetRead(
+        IHeaderDictionary headers,
+        Timestamp read,
+        TimeSpan? staleness,
+        ServedBy? servedBy,
+        Timestamp session
+    )
     {
         headers[ReadTimestamp] = read.ToString();
         if (StalenessOf(staleness, servedBy) is { } milliseconds)
@@ -46,7 +54,10 @@ internal static class KeyHeaders
         SetServed(headers, servedBy: null, Timestamp.Later(session, committed));
     }
 
-    /// <summary>Writes the headers of a read in a transaction. It has no staleness, because the transaction determines the snapshot.</summary>
+    /// <summary>
+    /// Writes the headers of a read in a transaction. It has no staleness, because the transaction determines the
+    /// snapshot.
+    /// </summary>
     public static void SetSnapshot(IHeaderDictionary headers, Timestamp read, ServedBy? servedBy, Timestamp session)
     {
         headers[ReadTimestamp] = read.ToString();
@@ -64,27 +75,36 @@ internal static class KeyHeaders
             headers[ServedBy] = Format(servedBy);
     }
 
-    /// <summary>Returns the highest possible age in milliseconds, rounded up; 0 from a leader, null if a follower does not know it.</summary>
-    public static long? StalenessOf(TimeSpan? staleness, ServedBy? servedBy) => staleness is null && servedBy is { Role: not ReplicaRole.Leader }
-        ? null
-        : (long)Math.Ceiling(Math.Max(0, staleness.GetValueOrDefault().TotalMilliseconds));
+    /// <summary>
+    /// Returns the highest possible age in milliseconds, rounded up; 0 from a leader, null if a follower does not know
+    /// it.
+    /// </summary>
+    public static long? StalenessOf(TimeSpan? staleness, ServedBy? servedBy) =>
+        staleness is null && servedBy is { Role: not ReplicaRole.Leader }
+            ? null
+            : (long)Math.Ceiling(Math.Max(0, staleness.GetValueOrDefault().TotalMilliseconds));
 
-    public static string NameOf(ReplicaRole role) => role switch
-    {
-        ReplicaRole.Leader => "leader",
-        ReplicaRole.Reader => "reader",
-        _ => "follower",
-    };
+    public static string NameOf(ReplicaRole role) =>
+        role switch
+        {
+            ReplicaRole.Leader => "leader",
+            ReplicaRole.Reader => "reader",
+            _ => "follower",
+        };
 
-    public static string NameOf(ReplicaReply reply) => reply switch
-    {
-        ReplicaReply.Ok => "ok",
-        ReplicaReply.Timeout => "timeout",
-        ReplicaReply.Error => "error",
-        _ => throw new ArgumentOutOfRangeException(nameof(reply), reply, "Unknown reply."),
-    };
+    public static string NameOf(ReplicaReply reply) =>
+        reply switch
+        {
+            ReplicaReply.Ok => "ok",
+            ReplicaReply.Timeout => "timeout",
+            ReplicaReply.Error => "error",
+            _ => throw new ArgumentOutOfRangeException(nameof(reply), reply, "Unknown reply."),
+        };
 
-    public static string Format(ServedBy servedBy) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"region={servedBy.Region}, range={servedBy.Range.Value}, node={servedBy.Node}, role={NameOf(servedBy.Role)}");
+    public static string Format(ServedBy servedBy) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"region={servedBy.Region}, range={servedBy.Range.Value}, node={servedBy.Node}, "
+                + $"role={NameOf(servedBy.Role)}"
+        );
 }

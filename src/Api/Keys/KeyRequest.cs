@@ -19,7 +19,8 @@ internal readonly record struct KeyRequest(
     Timestamp Session,
     ReadConsistency Consistency,
     WriteLevel Level,
-    string? IdempotencyKey)
+    string? IdempotencyKey
+)
 {
     public const string Key64Parameter = "key64";
     public const string ExplainParameter = "explain";
@@ -38,7 +39,8 @@ internal readonly record struct KeyRequest(
     public TransactionId Transaction => Address.Transaction;
 
     /// <summary>Parses target, query and headers, but not the body.</summary>
-    public static KeyRequest Read(HttpContext context, bool write, params ReadOnlySpan<string> known) => Of(context, KeyAddress.Read(context, write, known), write);
+    public static KeyRequest Read(HttpContext context, bool write, params ReadOnlySpan<string> known) =>
+        Of(context, KeyAddress.Read(context, write, known), write);
 
     /// <summary>Parses the headers of a request whose target is parsed already.</summary>
     public static KeyRequest Of(HttpContext context, KeyAddress address, bool write)
@@ -52,16 +54,21 @@ internal readonly record struct KeyRequest(
             session,
             write ? default : Keys.Consistency.OfRead(headers, address.Query, session),
             write ? Keys.Consistency.OfWrite(headers, address.Query) : default,
-            ReadIdempotencyKey(context, write, address.Transaction));
+            ReadIdempotencyKey(context, write, address.Transaction)
+        );
     }
 
     public static TimeSpan ReadTimeout(IHeaderDictionary headers) =>
-        Headers.Single(headers, TimeoutHeader) is { } text ? Duration.Read(TimeoutHeader, text, MinTimeout, MaxTimeout) : DefaultTimeout;
+        Headers.Single(headers, TimeoutHeader) is { } text
+            ? Duration.Read(TimeoutHeader, text, MinTimeout, MaxTimeout)
+            : DefaultTimeout;
 
     /// <inheritdoc cref="KeyAddress.RequireKey"/>
     public byte[] RequireKey() => Address.RequireKey();
 
-    /// <summary>Whether the client wants an explanation instead of the normal answer. Only some routes support this.</summary>
+    /// <summary>
+    /// Whether the client wants an explanation instead of the normal answer. Only some routes support this.
+    /// </summary>
     public bool Explain => Query.Flag(ExplainParameter);
 
     /// <summary>Refuses <c>explain=true</c> on routes that do not support it.</summary>
@@ -82,15 +89,20 @@ internal readonly record struct KeyRequest(
     public static void RefuseEncoding(IHeaderDictionary headers)
     {
         if (headers.ContainsKey(HeaderNames.ContentEncoding))
-            throw BadInput.Request($"{HeaderNames.ContentEncoding} is not supported, because the database does not store it with the value. "
-                + "Send the value without encoding.");
+            throw BadInput.Request(
+                $"{HeaderNames.ContentEncoding} is not supported, "
+                    + "because the database does not store it with the value. Send the value without encoding."
+            );
     }
 
     private static string? ReadIdempotencyKey(HttpContext context, bool write, TransactionId transaction)
     {
         if (write && transaction.IsNone)
             return Idempotency.IdempotencyKey.Read(context);
-        Idempotency.IdempotencyKey.Refuse(context.Request.Headers, write ? "the writes take effect with the transaction's commit, which supports it." : "reads change nothing.");
+        Idempotency.IdempotencyKey.Refuse(
+            context.Request.Headers,
+            write ? "the writes take effect with the transaction's commit, which supports it." : "reads change nothing."
+        );
         return null;
     }
 }

@@ -15,77 +15,144 @@ internal static class KeyRouteDocs
     public const string ExpiresAtText = "When the key expires, RFC 3339; absent for never.";
     public const string ContentTypeText = "Stored and returned with the value; at most 255 bytes.";
 
-    private const string KeyText = "The key in percent-encoded UTF-8: everything after the keyspace, including slashes and dots. 1 to 4096 bytes.";
+    private const string KeyText =
+        "The key in percent-encoded UTF-8: everything after the keyspace, including slashes and dots. 1 to 4096 bytes.";
 
     public static readonly ErrorCode[] ReadErrors =
     [
-        ErrorCode.InvalidKey, ErrorCode.UnsupportedForFamily, ErrorCode.KeyspaceNotFound, ErrorCode.SnapshotTooOld, ErrorCode.KeyTooLarge,
-        ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown, ErrorCode.Corruption,
+        ErrorCode.InvalidKey,
+        ErrorCode.UnsupportedForFamily,
+        ErrorCode.KeyspaceNotFound,
+        ErrorCode.SnapshotTooOld,
+        ErrorCode.KeyTooLarge,
+        ErrorCode.Overloaded,
+        ErrorCode.Unavailable,
+        ErrorCode.OutcomeUnknown,
+        ErrorCode.Corruption,
     ];
 
     public static readonly ErrorCode[] WriteErrors =
     [
-        ErrorCode.InvalidKey, ErrorCode.UnsupportedForFamily, ErrorCode.Forbidden, ErrorCode.KeyspaceNotFound, ErrorCode.VersionMismatch,
-        ErrorCode.KeyTooLarge, ErrorCode.ValueTooLarge, ErrorCode.TooManySiblings, ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown, ErrorCode.Corruption,
+        ErrorCode.InvalidKey,
+        ErrorCode.UnsupportedForFamily,
+        ErrorCode.Forbidden,
+        ErrorCode.KeyspaceNotFound,
+        ErrorCode.VersionMismatch,
+        ErrorCode.KeyTooLarge,
+        ErrorCode.ValueTooLarge,
+        ErrorCode.TooManySiblings,
+        ErrorCode.Overloaded,
+        ErrorCode.Unavailable,
+        ErrorCode.OutcomeUnknown,
+        ErrorCode.Corruption,
     ];
 
     public static readonly ErrorCode[] EventualReadErrors =
     [
-        ErrorCode.InvalidKey, ErrorCode.UnsupportedForFamily, ErrorCode.KeyspaceNotFound, ErrorCode.KeyTooLarge, ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.Corruption,
+        ErrorCode.InvalidKey,
+        ErrorCode.UnsupportedForFamily,
+        ErrorCode.KeyspaceNotFound,
+        ErrorCode.KeyTooLarge,
+        ErrorCode.Overloaded,
+        ErrorCode.Unavailable,
+        ErrorCode.Corruption,
     ];
 
     public static readonly ErrorCode[] EventualWriteErrors =
     [
-        ErrorCode.InvalidKey, ErrorCode.UnsupportedForFamily, ErrorCode.Forbidden, ErrorCode.KeyspaceNotFound, ErrorCode.KeyTooLarge, ErrorCode.ValueTooLarge,
-        ErrorCode.TooManySiblings, ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown, ErrorCode.Corruption,
+        ErrorCode.InvalidKey,
+        ErrorCode.UnsupportedForFamily,
+        ErrorCode.Forbidden,
+        ErrorCode.KeyspaceNotFound,
+        ErrorCode.KeyTooLarge,
+        ErrorCode.ValueTooLarge,
+        ErrorCode.TooManySiblings,
+        ErrorCode.Overloaded,
+        ErrorCode.Unavailable,
+        ErrorCode.OutcomeUnknown,
+        ErrorCode.Corruption,
     ];
 
     /// <summary>Combines two handlers, because a read with <c>?key64=</c> and a scan have the same path.</summary>
-    public static RequestDelegate ReadOrScan(RequestDelegate get, RequestDelegate scan) => context => NamesKey(context) ? get(context) : scan(context);
+    public static RequestDelegate ReadOrScan(RequestDelegate get, RequestDelegate scan) =>
+        context => NamesKey(context) ? get(context) : scan(context);
 
-    public static IEndpointConventionBuilder MapKey(this IEndpointRouteBuilder routes, string method, RequestDelegate handler, bool inPath, string root) =>
-        routes.MapMethods(inPath ? $"{root}/{{keyspace}}/{{**key}}" : $"{root}/{{keyspace}}", [method], handler).WithMetadata(handler.Method);
+    public static IEndpointConventionBuilder MapKey(
+        this IEndpointRouteBuilder routes,
+        string method,
+        RequestDelegate handler,
+        bool inPath,
+        string root
+    ) =>
+        routes
+            .MapMethods(inPath ? $"{root}/{{keyspace}}/{{**key}}" : $"{root}/{{keyspace}}", [method], handler)
+            .WithMetadata(handler.Method);
 
-    public static IEndpointConventionBuilder Addressed(this IEndpointConventionBuilder builder, bool inPath, string name)
+    public static IEndpointConventionBuilder Addressed(
+        this IEndpointConventionBuilder builder,
+        bool inPath,
+        string name
+    )
     {
         builder.WithName(inPath ? name : $"{name}64").WithPath("keyspace", "Name of the keyspace.");
         return inPath
             ? builder.WithPath("key", KeyText)
-            : builder.WithQuery(KeyRequest.Key64Parameter, "The key as base64url, for arbitrary bytes. Padding is optional.", required: true);
+            : builder.WithQuery(
+                KeyRequest.Key64Parameter,
+                "The key as base64url, for arbitrary bytes. Padding is optional.",
+                required: true
+            );
     }
 
     /// <summary>Marks the summary of a route with <c>key64</c>, because summaries must differ.</summary>
     public static string Summary(string what, bool inPath) => inPath ? what : $"{what} (key64)";
 
-    public static IEndpointConventionBuilder WithScan(this IEndpointConventionBuilder builder) => builder
-        .WithPath("keyspace", "Name of the keyspace.")
-        .WithQuery(KeyRequest.Key64Parameter, "Read this key instead of scanning: base64url. Padding is optional.")
-        .WithQuery("prefix", "Only keys that begin with this text.")
-        .WithQuery("prefix64", "The prefix as base64url.")
-        .WithQuery("start", "First key of the interval.")
-        .WithQuery("start64", "The first key as base64url.")
-        .WithQuery("end", "First key after the interval.")
-        .WithQuery("end64", "The first key after the interval as base64url.")
-        .WithQuery("limit", "Most rows of a page, 1 to 10000; 100 by default. A page with large values can have fewer.", JsonSchemaType.Integer)
-        .WithQuery("reverse", "Descending order.", JsonSchemaType.Boolean)
-        .WithQuery("keysOnly", "Leave the values out.", JsonSchemaType.Boolean)
-        .WithQuery(ScanQueries.ExactParameter, "Give JSON values as value instead of json, with all their white space.", JsonSchemaType.Boolean)
-        .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page. The rest of the query must be the same, except for limit.")
-        .WithHeader("Accept", "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor.")
-        .WithAnswer(StatusCodes.Status200OK, "A page, or the value of key64.", typeof(ScanPage))
-        .WithAnswer(StatusCodes.Status200OK, "One row per line.", typeof(ScanRow), ScanAnswers.NdJson)
-        .WithResponseHeader(KeyHeaders.Cursor, "With ndjson: the cursor for the next page.");
+    public static IEndpointConventionBuilder WithScan(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithPath("keyspace", "Name of the keyspace.")
+            .WithQuery(KeyRequest.Key64Parameter, "Read this key instead of scanning: base64url. Padding is optional.")
+            .WithQuery("prefix", "Only keys that begin with this text.")
+            .WithQuery("prefix64", "The prefix as base64url.")
+            .WithQuery("start", "First key of the interval.")
+            .WithQuery("start64", "The first key as base64url.")
+            .WithQuery("end", "First key after the interval.")
+            .WithQuery("end64", "The first key after the interval as base64url.")
+            .WithQuery(
+                "limit",
+                "Most rows of a page, 1 to 10000; 100 by default. A page with large values can have fewer.",
+                JsonSchemaType.Integer
+            )
+            .WithQuery("reverse", "Descending order.", JsonSchemaType.Boolean)
+            .WithQuery("keysOnly", "Leave the values out.", JsonSchemaType.Boolean)
+            .WithQuery(
+                ScanQueries.ExactParameter,
+                "Give JSON values as value instead of json, with all their white space.",
+                JsonSchemaType.Boolean
+            )
+            .WithQuery(
+                ScanQueries.CursorParameter,
+                "The cursor of the previous page. The rest of the query must be the same, except for limit."
+            )
+            .WithHeader("Accept", "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor.")
+            .WithAnswer(StatusCodes.Status200OK, "A page, or the value of key64.", typeof(ScanPage))
+            .WithAnswer(StatusCodes.Status200OK, "One row per line.", typeof(ScanRow), ScanAnswers.NdJson)
+            .WithResponseHeader(KeyHeaders.Cursor, "With ndjson: the cursor for the next page.");
 
-    public static IEndpointConventionBuilder WithReadConditions(this IEndpointConventionBuilder builder) => builder
-        .WithHeader("If-None-Match", "Versions in quotes, or *. The answer is 304 if one of them is the key's version.")
-        .WithHeader("If-Match", "Versions in quotes, or *. The answer is 412 if none of them is the key's version.")
-        .WithAnswer(StatusCodes.Status304NotModified, "If-None-Match has the key's version.")
-        .WithResponseHeader(KeyHeaders.ExpiresAt, ExpiresAtText)
-        .WithResponseHeader("ETag", "The version in quotes.");
+    public static IEndpointConventionBuilder WithReadConditions(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithHeader(
+                "If-None-Match",
+                "Versions in quotes, or *. The answer is 304 if one of them is the key's version."
+            )
+            .WithHeader("If-Match", "Versions in quotes, or *. The answer is 412 if none of them is the key's version.")
+            .WithAnswer(StatusCodes.Status304NotModified, "If-None-Match has the key's version.")
+            .WithResponseHeader(KeyHeaders.ExpiresAt, ExpiresAtText)
+            .WithResponseHeader("ETag", "The version in quotes.");
 
-    public static IEndpointConventionBuilder WithWriteConditions(this IEndpointConventionBuilder builder) => builder
-        .WithHeader("If-Match", "A version in quotes: the key must have this version. *: the key must exist.")
-        .WithHeader("If-None-Match", "*: the key must not exist.");
+    public static IEndpointConventionBuilder WithWriteConditions(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithHeader("If-Match", "A version in quotes: the key must have this version. *: the key must exist.")
+            .WithHeader("If-None-Match", "*: the key must not exist.");
 
     public static bool NamesKey(HttpContext context)
     {
@@ -93,6 +160,7 @@ internal static class KeyRouteDocs
         if (KeyTarget.TryParse(raw, out var target) && target.HasKey)
             return true;
         var query = RawTarget.Parse(raw).Query;
-        return query.StartsWith("key64", StringComparison.Ordinal) || query.Contains("&key64", StringComparison.Ordinal);
+        return query.StartsWith("key64", StringComparison.Ordinal)
+            || query.Contains("&key64", StringComparison.Ordinal);
     }
 }

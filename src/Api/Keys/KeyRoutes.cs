@@ -15,7 +15,14 @@ internal static class KeyRoutes
     private const string Root = "/v1/kv";
     private const string Tag = "Keys";
 
-    public static void MapKeys(this IEndpointRouteBuilder routes, Operations operations, KeysApi keys, ScanApi scans, HistoryApi history, BatchApi batches)
+    public static void MapKeys(
+        this IEndpointRouteBuilder routes,
+        Operations operations,
+        KeysApi keys,
+        ScanApi scans,
+        HistoryApi history,
+        BatchApi batches
+    )
     {
         var put = operations.Endpoint("put", keys.PutAsync);
         var get = operations.Endpoint("get", keys.GetAsync);
@@ -38,50 +45,88 @@ internal static class KeyRoutes
     }
 
     private static void MapPut(IEndpointRouteBuilder routes, RequestDelegate put, bool inPath) =>
-        routes.MapKey("PUT", put, inPath, Root).Addressed(inPath, "putKey").WithTags(Tag)
+        routes
+            .MapKey("PUT", put, inPath, Root)
+            .Addressed(inPath, "putKey")
+            .WithTags(Tag)
             .WithSummary(KeyRouteDocs.Summary("Store a value", inPath))
-            .WithDescription("Returns when the value is durable on a majority of the range's replicas. "
-                + "With consistency all, it waits for all replicas until the time limit. On "
-                + "eventual keyspaces it waits for as many replicas as the consistency says.")
+            .WithDescription(
+                "Returns when the value is durable on a majority of the range's replicas. "
+                    + "With consistency all, it waits for all replicas until the time limit. On "
+                    + "eventual keyspaces it waits for as many replicas as the consistency says."
+            )
             .WithQuery(KeyRequest.ExplainParameter, "Return the reply of each replica.", JsonSchemaType.Boolean)
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithWriteParameters()
             .WithHeader("Content-Type", KeyRouteDocs.ContentTypeText)
             .WithRawBody("The value, any bytes.")
-            .WithAnswer(StatusCodes.Status201Created, "The key did not exist before. The answer has a body only with explain=true.", typeof(WriteExplanation))
+            .WithAnswer(
+                StatusCodes.Status201Created,
+                "The key did not exist before. The answer has a body only with explain=true.",
+                typeof(WriteExplanation)
+            )
             .WithAnswer(
                 StatusCodes.Status200OK,
-                "The key existed before. The answer has a body only with explain=true; on eventual keyspaces it is an EventualWriteExplanation.",
-                typeof(WriteExplanation))
+                "The key existed before. The answer has a body only with explain=true; "
+                    + "on eventual keyspaces it is an EventualWriteExplanation.",
+                typeof(WriteExplanation)
+            )
             .WithResponseHeader("ETag", "The new version in quotes.")
             .WithWriteHeaders()
             .WithErrors(KeyRouteDocs.WriteErrors);
 
     private static void MapDelete(IEndpointRouteBuilder routes, RequestDelegate delete, bool inPath) =>
-        routes.MapKey("DELETE", delete, inPath, Root).Addressed(inPath, "deleteKey").WithTags(Tag)
-            .WithSummary(KeyRouteDocs.Summary("Delete a key", inPath)).WithDescription("Succeeds also if the key does not exist, unless you send If-Match.")
+        routes
+            .MapKey("DELETE", delete, inPath, Root)
+            .Addressed(inPath, "deleteKey")
+            .WithTags(Tag)
+            .WithSummary(KeyRouteDocs.Summary("Delete a key", inPath))
+            .WithDescription("Succeeds also if the key does not exist, unless you send If-Match.")
             .WithWriteParameters()
             .WithAnswer(StatusCodes.Status204NoContent, "The key does not exist any longer.")
             .WithWriteHeaders()
             .WithErrors(KeyRouteDocs.WriteErrors);
 
     private static void MapGet(IEndpointRouteBuilder routes, RequestDelegate read) =>
-        routes.MapKey("GET", read, inPath: true, Root).Addressed(inPath: true, "getKey").WithTags(Tag)
+        routes
+            .MapKey("GET", read, inPath: true, Root)
+            .Addressed(inPath: true, "getKey")
+            .WithTags(Tag)
             .WithSummary("Read a value")
-            .WithDescription("Reads the newest value by default. With GrainDb-Consistency a nearby replica can answer with an older one, "
-                + "and with asOf you read the past.")
+            .WithDescription(
+                "Reads the newest value by default. With GrainDb-Consistency a nearby replica can answer "
+                    + "with an older one, and with asOf you read the past."
+            )
             .WithGetParameters()
-            .WithQuery(KeyRequest.ExplainParameter, "Return an explanation of how the read was served, instead of the value.", JsonSchemaType.Boolean)
-            .WithRawAnswer(StatusCodes.Status200OK, "The stored bytes with their content type. Headers keep browsers from running them (nosniff, sandbox).")
-            .WithAnswer(StatusCodes.Status200OK, "With explain=true: the explanation; on eventual keyspaces an EventualReadExplanation.", typeof(ReadExplanation))
-            .WithAnswer(StatusCodes.Status300MultipleChoices, "On eventual keyspaces: the key has several concurrent values. "
-                + "There is no Location header.", typeof(Siblings))
+            .WithQuery(
+                KeyRequest.ExplainParameter,
+                "Return an explanation of how the read was served, instead of the value.",
+                JsonSchemaType.Boolean
+            )
+            .WithRawAnswer(
+                StatusCodes.Status200OK,
+                "The stored bytes with their content type. Headers keep browsers from running them (nosniff, sandbox)."
+            )
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "With explain=true: the explanation; on eventual keyspaces an EventualReadExplanation.",
+                typeof(ReadExplanation)
+            )
+            .WithAnswer(
+                StatusCodes.Status300MultipleChoices,
+                "On eventual keyspaces: the key has several concurrent values. " + "There is no Location header.",
+                typeof(Siblings)
+            )
             .WithReadHeaders()
             .WithErrors([.. KeyRouteDocs.ReadErrors, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapHead(IEndpointRouteBuilder routes, RequestDelegate head, bool inPath) =>
-        routes.MapKey("HEAD", head, inPath, Root).Addressed(inPath, "headKey").WithTags(Tag)
-            .WithSummary(KeyRouteDocs.Summary("Check a key", inPath)).WithDescription("Returns the same as GET, without the value.")
+        routes
+            .MapKey("HEAD", head, inPath, Root)
+            .Addressed(inPath, "headKey")
+            .WithTags(Tag)
+            .WithSummary(KeyRouteDocs.Summary("Check a key", inPath))
+            .WithDescription("Returns the same as GET, without the value.")
             .WithGetParameters()
             .WithAnswer(StatusCodes.Status200OK, "The key exists.")
             .WithAnswer(StatusCodes.Status300MultipleChoices, "The key has several concurrent values.")
@@ -89,88 +134,161 @@ internal static class KeyRoutes
             .WithErrors([.. KeyRouteDocs.ReadErrors, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapScan(IEndpointRouteBuilder routes, RequestDelegate read) =>
-        routes.MapKey("GET", read, inPath: false, Root)
-            .WithName("scanKeys").WithTags(Tag)
+        routes
+            .MapKey("GET", read, inPath: false, Root)
+            .WithName("scanKeys")
+            .WithTags(Tag)
             .WithSummary("Scan a keyspace")
-            .WithDescription("Returns a page of keys. All pages of a scan have the same snapshot. "
-                + "With key64 it reads only that key, like the route with the key in the path.")
+            .WithDescription(
+                "Returns a page of keys. All pages of a scan have the same snapshot. "
+                    + "With key64 it reads only that key, like the route with the key in the path."
+            )
             .WithScan()
-            .WithQuery(KeyRequest.ExplainParameter, "With key64: return an explanation of how the read was served.", JsonSchemaType.Boolean)
+            .WithQuery(
+                KeyRequest.ExplainParameter,
+                "With key64: return an explanation of how the read was served.",
+                JsonSchemaType.Boolean
+            )
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
             .WithReadParameters()
             .WithReadHeaders()
             .WithErrors([.. KeyRouteDocs.ReadErrors, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapHistory(IEndpointRouteBuilder routes, RequestDelegate history, bool inPath) =>
-        routes.MapKey("GET", history, inPath, "/v1/history").Addressed(inPath, "getHistory").WithTags(Tag)
+        routes
+            .MapKey("GET", history, inPath, "/v1/history")
+            .Addressed(inPath, "getHistory")
+            .WithTags(Tag)
             .WithSummary(KeyRouteDocs.Summary("Get a key's history", inPath))
-            .WithDescription("Returns the retained versions of a key, newest first. The leader always answers, whatever the consistency is.")
-            .WithQuery(HistoryApi.LimitParameter, "Most versions of a page, 1 to 1000; 1000 by default.", JsonSchemaType.Integer)
+            .WithDescription(
+                "Returns the retained versions of a key, newest first. "
+                    + "The leader always answers, whatever the consistency is."
+            )
+            .WithQuery(
+                HistoryApi.LimitParameter,
+                "Most versions of a page, 1 to 1000; 1000 by default.",
+                JsonSchemaType.Integer
+            )
             .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page.")
             .WithReadParameters()
-            .WithAnswer(StatusCodes.Status200OK, "The versions; an empty list for a key without any.", typeof(KeyHistory))
-            .WithResponseHeader(KeyHeaders.ServedBy, "The replica that answered: region=eu, range=17, node=node2, role=leader.")
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The versions; an empty list for a key without any.",
+                typeof(KeyHistory)
+            )
+            .WithResponseHeader(
+                KeyHeaders.ServedBy,
+                "The replica that answered: region=eu, range=17, node=node2, role=leader."
+            )
             .WithResponseHeader(KeyHeaders.Session, "The session's token.")
             .WithErrors(KeyRouteDocs.ReadErrors);
 
     private static void MapBatch(IEndpointRouteBuilder routes, RequestDelegate batch) =>
-        routes.MapPost("/v1/batch", batch).WithMetadata(batch.Method)
-            .WithName("postBatch").Needs(Permission.ScopedReader).WithTags(Tag)
+        routes
+            .MapPost("/v1/batch", batch)
+            .WithMetadata(batch.Method)
+            .WithName("postBatch")
+            .Needs(Permission.ScopedReader)
+            .WithTags(Tag)
             .WithSummary("Run many operations")
-            .WithDescription("Runs at most 1000 operations: those on the same key in order, others in parallel. The batch is not atomic.")
+            .WithDescription(
+                "Runs at most 1000 operations: those on the same key in order, others in parallel. "
+                    + "The batch is not atomic."
+            )
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the whole batch: 10s by default, at most 60s.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithJsonBody(typeof(BatchBody), required: true)
             .WithIdempotency()
-            .WithAnswer(StatusCodes.Status200OK, "One result per operation, each with the status that a single request would have.", typeof(BatchResults))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "One result per operation, each with the status that a single request would have.",
+                typeof(BatchResults)
+            )
             .WithResponseHeader(KeyHeaders.Session, "The session's token.")
-            .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType, ErrorCode.UnsupportedForFamily, ErrorCode.Overloaded);
+            .WithErrors(
+                ErrorCode.RequestTooLarge,
+                ErrorCode.UnsupportedMediaType,
+                ErrorCode.UnsupportedForFamily,
+                ErrorCode.Overloaded
+            );
 
-    private static IEndpointConventionBuilder WithGetParameters(this IEndpointConventionBuilder builder) => builder
-        .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
-        .WithReadConditions()
-        .WithReadParameters();
+    private static IEndpointConventionBuilder WithGetParameters(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
+            .WithReadConditions()
+            .WithReadParameters();
 
-    private static IEndpointConventionBuilder WithWriteParameters(this IEndpointConventionBuilder builder) => builder
-        .WithWriteConditions()
-        .WithIdempotency()
-        .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
-        .WithHeader(
-            Consistency.Header,
-            "quorum (default): wait until the write is durable on a majority of the replicas. all: wait for all voters. "
-            + "regions=n: wait until n regions, the home included, have it on a voter or a reader. "
-            + "At the time limit the write succeeds all the same, and GrainDb-Replicas says which replicas have it. "
-            + EventualDocs.WriteLevels)
-        .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)
-        .WithCommonParameters();
+    private static IEndpointConventionBuilder WithWriteParameters(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithWriteConditions()
+            .WithIdempotency()
+            .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
+            .WithHeader(
+                Consistency.Header,
+                "quorum (default): wait until the write is durable on a majority of the replicas. "
+                    + "all: wait for all voters. regions=n: wait until n regions, the home included, "
+                    + "have it on a voter or a reader. At the time limit the write succeeds all the same, "
+                    + "and GrainDb-Replicas says which replicas have it. "
+                    + EventualDocs.WriteLevels
+            )
+            .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)
+            .WithCommonParameters();
 
-    private static IEndpointConventionBuilder WithReadParameters(this IEndpointConventionBuilder builder) => builder
-        .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
-        .WithHeader(
-            Consistency.Header,
-            "linearizable (default): see every acknowledged write. session: see everything that the session token includes. "
-            + "bounded;max-staleness-ms=n, 0 to 86400000: see a state that is at most this old. If the nearest replica cannot guarantee that, the leader answers; "
-            + "with ;fallback=none the answer is 503. eventual: see any committed state. "
-            + EventualDocs.ReadLevels)
-        .WithCommonParameters();
+    private static IEndpointConventionBuilder WithReadParameters(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
+            .WithHeader(
+                Consistency.Header,
+                "linearizable (default): see every acknowledged write. session: "
+                    + "see everything that the session token includes. bounded;max-staleness-ms=n, 0 to 86400000: "
+                    + "see a state that is at most this old. If the nearest replica cannot guarantee that, "
+                    + "the leader answers; with ;fallback=none the answer is 503. eventual: see any committed state. "
+                    + EventualDocs.ReadLevels
+            )
+            .WithCommonParameters();
 
-    private static IEndpointConventionBuilder WithCommonParameters(this IEndpointConventionBuilder builder) => builder
-        .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s.")
-        .WithHeader(KeyRequest.SessionHeader, "The session token from the last answer. "
-            + "With consistency session, a read sees everything that the session has read or written.");
+    private static IEndpointConventionBuilder WithCommonParameters(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithHeader(
+                KeyRequest.TimeoutHeader,
+                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+            )
+            .WithHeader(
+                KeyRequest.SessionHeader,
+                "The session token from the last answer. "
+                    + "With consistency session, a read sees everything that the session has read or written."
+            );
 
-    private static IEndpointConventionBuilder WithWriteHeaders(this IEndpointConventionBuilder builder) => builder
-        .WithResponseHeader(KeyHeaders.CommitTimestamp, "The version, 16 hex digits.")
-        .WithResponseHeader(KeyHeaders.ServedBy, "region=eu, range=17, node=node2, role=leader; on eventual keyspaces role=coordinator.")
-        .WithResponseHeader(KeyRequest.ContextHeader, EventualDocs.ContextAnswer)
-        .WithResponseHeader(KeyHeaders.Replicas, "The replies of the replicas, if known: node1=ok, node2=ok, node3=timeout. Always present with consistency all, and with regions=2 or more.")
-        .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this write.");
+    private static IEndpointConventionBuilder WithWriteHeaders(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithResponseHeader(KeyHeaders.CommitTimestamp, "The version, 16 hex digits.")
+            .WithResponseHeader(
+                KeyHeaders.ServedBy,
+                "region=eu, range=17, node=node2, role=leader; on eventual keyspaces role=coordinator."
+            )
+            .WithResponseHeader(KeyRequest.ContextHeader, EventualDocs.ContextAnswer)
+            .WithResponseHeader(
+                KeyHeaders.Replicas,
+                "The replies of the replicas, if known: node1=ok, node2=ok, node3=timeout. "
+                    + "Always present with consistency all, and with regions=2 or more."
+            )
+            .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this write.");
 
-    private static IEndpointConventionBuilder WithReadHeaders(this IEndpointConventionBuilder builder) => builder
-        .WithResponseHeader(KeyHeaders.ReadTimestamp, "The snapshot that was read. A read with it as asOf gives the same result.")
-        .WithResponseHeader(KeyHeaders.StalenessMs, "Highest possible age of the answer; 0 from the leader, absent if a follower does not know it.")
-        .WithResponseHeader(KeyHeaders.ServedBy, "region=eu, range=17, node=node2, role=leader or follower; on eventual keyspaces role=coordinator.")
-        .WithResponseHeader(KeyRequest.ContextHeader, EventualDocs.ContextAnswer)
-        .WithResponseHeader(KeyHeaders.Replicas, "On eventual keyspaces: the replies of the replicas.")
-        .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this snapshot.");
+    private static IEndpointConventionBuilder WithReadHeaders(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithResponseHeader(
+                KeyHeaders.ReadTimestamp,
+                "The snapshot that was read. A read with it as asOf gives the same result."
+            )
+            .WithResponseHeader(
+                KeyHeaders.StalenessMs,
+                "Highest possible age of the answer; 0 from the leader, absent if a follower does not know it."
+            )
+            .WithResponseHeader(
+                KeyHeaders.ServedBy,
+                "region=eu, range=17, node=node2, role=leader or follower; on eventual keyspaces role=coordinator."
+            )
+            .WithResponseHeader(KeyRequest.ContextHeader, EventualDocs.ContextAnswer)
+            .WithResponseHeader(KeyHeaders.Replicas, "On eventual keyspaces: the replies of the replicas.")
+            .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this snapshot.");
 }

@@ -25,7 +25,10 @@ internal static class KeyWrites
     {
         var key = request.RequireKey();
         var condition = EntityTags.ReadWriteCondition(context.Request.Headers);
-        return Sign(context, new KeyWrite(key, WriteKind.Delete, ReadOnlyMemory<byte>.Empty, "", condition, TimeToLive: null));
+        return Sign(
+            context,
+            new KeyWrite(key, WriteKind.Delete, ReadOnlyMemory<byte>.Empty, "", condition, TimeToLive: null)
+        );
     }
 
     private static KeyWrite Sign(HttpContext context, KeyWrite write) => Caller.Of(context)?.Sign(write) ?? write;

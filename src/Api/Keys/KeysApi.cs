@@ -10,15 +10,30 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Keys;
 
-/// <summary>Handles PUT, GET and DELETE of one key. Requests for eventual keyspaces go to <see cref="EventualKeysApi"/>.</summary>
-internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IKeyspaceDirectory directory, IClusterView cluster, ApiOptions options, TimeProvider time)
+/// <summary>
+/// Handles PUT, GET and DELETE of one key. Requests for eventual keyspaces go to <see cref="EventualKeysApi"/>.
+/// </summary>
+internal sealed class KeysApi(
+    IKeyValueStore store,
+    EventualKeysApi eventual,
+    IKeyspaceDirectory directory,
+    IClusterView cluster,
+    ApiOptions options,
+    TimeProvider time
+)
 {
     public const string AsOfParameter = "asOf";
 
     public async ValueTask<Failure?> PutAsync(HttpContext context)
     {
         var address = KeyAddress.Read(
-            context, write: true, KeyRequest.Key64Parameter, KeyWrites.TimeToLiveParameter, Consistency.Parameter, KeyRequest.ExplainParameter);
+            context,
+            write: true,
+            KeyRequest.Key64Parameter,
+            KeyWrites.TimeToLiveParameter,
+            Consistency.Parameter,
+            KeyRequest.ExplainParameter
+        );
         var keyspace = await FindAsync(context, address);
         if (keyspace.Family == KeyspaceFamily.Eventual)
             return await eventual.PutAsync(context, address, keyspace);
@@ -41,7 +56,13 @@ internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IK
 
     public async ValueTask<Failure?> DeleteAsync(HttpContext context)
     {
-        var address = KeyAddress.Read(context, write: true, KeyRequest.Key64Parameter, Consistency.Parameter, KeyRequest.ExplainParameter);
+        var address = KeyAddress.Read(
+            context,
+            write: true,
+            KeyRequest.Key64Parameter,
+            Consistency.Parameter,
+            KeyRequest.ExplainParameter
+        );
         var keyspace = await FindAsync(context, address);
         if (keyspace.Family == KeyspaceFamily.Eventual)
             return await eventual.DeleteAsync(context, address, keyspace);
@@ -60,7 +81,14 @@ internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IK
     /// <summary>Handles GET and HEAD. The caller has checked that the request names a key.</summary>
     public async ValueTask<Failure?> GetAsync(HttpContext context)
     {
-        var address = KeyAddress.Read(context, write: false, KeyRequest.Key64Parameter, AsOfParameter, Consistency.Parameter, KeyRequest.ExplainParameter);
+        var address = KeyAddress.Read(
+            context,
+            write: false,
+            KeyRequest.Key64Parameter,
+            AsOfParameter,
+            Consistency.Parameter,
+            KeyRequest.ExplainParameter
+        );
         var keyspace = await FindAsync(context, address);
         if (keyspace.Family == KeyspaceFamily.Eventual)
             return await eventual.GetAsync(context, address, keyspace);
@@ -71,47 +99,101 @@ internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IK
         if (request.Explain)
             return await ExplainAsync(context, request, key, asOf, precondition);
 
-        var result = await store.ReadAsync(request.Keyspace, key, asOf, request.Consistency, request.Timeout, context.RequestAborted);
+        var result = await store.ReadAsync(
+            request.Keyspace,
+            key,
+            asOf,
+            request.Consistency,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return result.Failure;
 
-        KeyHeaders.SetRead(context.Response.Headers, result.ReadTimestamp, result.Staleness, result.ServedBy, request.Session);
+        KeyHeaders.SetRead(
+            context.Response.Headers,
+            result.ReadTimestamp,
+            result.Staleness,
+            result.ServedBy,
+            request.Session
+        );
         return await KeyAnswers.WriteAsync(context, result, precondition, asOf);
     }
 
     private ValueTask<KeyspaceDescriptor> FindAsync(HttpContext context, KeyAddress address) =>
-        directory.RequireAsync(address.Keyspace, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted);
+        directory.RequireAsync(
+            address.Keyspace,
+            KeyRequest.ReadTimeout(context.Request.Headers),
+            context.RequestAborted
+        );
 
     private ValueTask<WriteResult> WriteAsync(HttpContext context, KeyRequest request, KeyWrite write)
     {
         var stamp = RequestHash.Stamp(request.IdempotencyKey, request.Keyspace, write);
-        var regions = request.Level == WriteLevel.Regions ? Consistency.RegionsOfWrite(context.Request.Headers, request.Query) : 0;
-        return store.WriteAsync(request.Keyspace, write, new WriteOptions(request.Level, stamp) { Regions = regions }, request.Timeout, context.RequestAborted);
+        var regions =
+            request.Level == WriteLevel.Regions
+                ? Consistency.RegionsOfWrite(context.Request.Headers, request.Query)
+                : 0;
+        return store.WriteAsync(
+            request.Keyspace,
+            write,
+            new WriteOptions(request.Level, stamp) { Regions = regions },
+            request.Timeout,
+            context.RequestAborted
+        );
     }
 
     /// <summary>
-    /// Runs the same read, but returns an explanation instead of the value. So the answer has no ETag and supports no conditions, and it
-    /// succeeds also if the key does not exist.
+    /// Runs the same read, but returns an explanation instead of the value. So the answer has no ETag and supports no
+    /// conditions, and it succeeds also if the key does not exist.
     /// </summary>
-    private async ValueTask<Failure?> ExplainAsync(HttpContext context, KeyRequest request, byte[] key, Timestamp asOf, ReadPrecondition? precondition)
+    private async ValueTask<Failure?> ExplainAsync(
+        HttpContext context,
+        KeyRequest request,
+        byte[] key,
+        Timestamp asOf,
+        ReadPrecondition? precondition
+    )
     {
         if (HttpMethods.IsHead(context.Request.Method))
             request.RefuseExplain();
         if (precondition is not null)
             throw BadInput.Request("GET with explain=true does not support If-Match and If-None-Match.");
         using var deadline = Deadline.Start(context, request.Timeout);
-        var result = await store.ReadAsync(request.Keyspace, key, asOf, request.Consistency, request.Timeout, context.RequestAborted);
+        var result = await store.ReadAsync(
+            request.Keyspace,
+            key,
+            asOf,
+            request.Consistency,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return result.Failure;
 
         var (range, unknown) = await AskReplicasAsync(result.ServedBy, deadline.Token, context.RequestAborted);
-        KeyHeaders.SetRead(context.Response.Headers, result.ReadTimestamp, result.Staleness, result.ServedBy, request.Session);
-        await context.Response.WriteAsJsonAsync(ReadExplanation.Of(request.Consistency.Level, result, range, unknown), context.RequestAborted);
+        KeyHeaders.SetRead(
+            context.Response.Headers,
+            result.ReadTimestamp,
+            result.Staleness,
+            result.ServedBy,
+            request.Session
+        );
+        await context.Response.WriteAsJsonAsync(
+            ReadExplanation.Of(request.Consistency.Level, result, range, unknown),
+            context.RequestAborted
+        );
         return null;
     }
 
-    /// <summary>Reads the status of the replicas. If that fails, the read still succeeds, and the explanation has the reason.</summary>
-    private async Task<(RangeStatus? Range, string? Unknown)> AskReplicasAsync(ServedBy? servedBy, CancellationToken deadline, CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads the status of the replicas. If that fails, the read still succeeds, and the explanation has the reason.
+    /// </summary>
+    private async Task<(RangeStatus? Range, string? Unknown)> AskReplicasAsync(
+        ServedBy? servedBy,
+        CancellationToken deadline,
+        CancellationToken cancellationToken
+    )
     {
         if (servedBy is null)
             return (null, "The answer does not name the range.");
@@ -129,5 +211,6 @@ internal sealed class KeysApi(IKeyValueStore store, EventualKeysApi eventual, IK
         }
     }
 
-    public static int StatusOfPut(WriteResult result) => result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created;
+    public static int StatusOfPut(WriteResult result) =>
+        result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created;
 }

@@ -8,18 +8,25 @@ namespace GrainDb.Api.Keys;
 internal static class KeyspaceFinder
 {
     /// <exception cref="GrainDbException">The keyspace does not exist, or the meta range is not available.</exception>
-    public static async ValueTask<KeyspaceDescriptor> RequireAsync(this IKeyspaceDirectory directory, string name, TimeSpan timeout, CancellationToken cancellationToken) =>
-        await directory.FindAsync(name, timeout, cancellationToken) ?? throw BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'.");
+    public static async ValueTask<KeyspaceDescriptor> RequireAsync(
+        this IKeyspaceDirectory directory,
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        await directory.FindAsync(name, timeout, cancellationToken)
+        ?? throw BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'.");
 
     /// <summary>The name of a conflict policy in the API.</summary>
-    public static string NameOf(Interfaces.Eventual.ConflictPolicy policy) => policy switch
-    {
-        Interfaces.Eventual.ConflictPolicy.Siblings => "siblings",
-        Interfaces.Eventual.ConflictPolicy.LastWriterWins => "lww",
-        Interfaces.Eventual.ConflictPolicy.Counter => "crdt:counter",
-        Interfaces.Eventual.ConflictPolicy.ObservedRemoveSet => "crdt:orset",
-        Interfaces.Eventual.ConflictPolicy.LastWriterWinsMap => "crdt:lwwmap",
-        Interfaces.Eventual.ConflictPolicy.Register => "crdt:register",
-        _ => throw new ArgumentOutOfRangeException(nameof(policy), policy, "Unknown policy."),
-    };
+    public static string NameOf(Interfaces.Eventual.ConflictPolicy policy) =>
+        policy switch
+        {
+            Interfaces.Eventual.ConflictPolicy.Siblings => "siblings",
+            Interfaces.Eventual.ConflictPolicy.LastWriterWins => "lww",
+            Interfaces.Eventual.ConflictPolicy.Counter => "crdt:counter",
+            Interfaces.Eventual.ConflictPolicy.ObservedRemoveSet => "crdt:orset",
+            Interfaces.Eventual.ConflictPolicy.LastWriterWinsMap => "crdt:lwwmap",
+            Interfaces.Eventual.ConflictPolicy.Register => "crdt:register",
+            _ => throw new ArgumentOutOfRangeException(nameof(policy), policy, "Unknown policy."),
+        };
 }

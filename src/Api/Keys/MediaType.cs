@@ -16,8 +16,9 @@ internal static class MediaType
     /// <summary>The default type of JSON in a JSON body.</summary>
     public const string Json = "application/json";
 
-    private static readonly SearchValues<char> TokenCharacters =
-        SearchValues.Create("!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+    private static readonly SearchValues<char> TokenCharacters = SearchValues.Create(
+        "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+    );
 
     /// <summary>Checks a type and returns the one to store; empty for none.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">It is not a media type, or too long.</exception>
@@ -26,17 +27,22 @@ internal static class MediaType
         if (string.IsNullOrEmpty(contentType))
             return "";
         if (contentType.Length > KeyLimits.MaxContentTypeBytes)
-            throw BadInput.Request($"Content-Type has {contentType.Length} bytes; the limit is {KeyLimits.MaxContentTypeBytes}.");
+            throw BadInput.Request(
+                $"Content-Type has {contentType.Length} bytes; the limit is {KeyLimits.MaxContentTypeBytes}."
+            );
         return IsServable(contentType)
             ? contentType
-            : throw BadInput.Request($"Content-Type is '{QueryParameters.Shorten(contentType)}'; it must be a media type like text/plain.");
+            : throw BadInput.Request(
+                $"Content-Type is '{QueryParameters.Shorten(contentType)}'; it must be a media type like text/plain."
+            );
     }
 
     /// <summary>Returns the type for an answer; the default if the stored one is not valid in a header.</summary>
     public static string ToServe(string stored) => stored.Length != 0 && IsServable(stored) ? stored : Default;
 
     /// <remarks>
-    /// Not by <c>MediaTypeHeaderValue</c>: that refuses parameters that clients send and that were stored, such as a URL without quotes, and allocates for every value that is read.
+    /// Not by <c>MediaTypeHeaderValue</c>: that refuses parameters that clients send and that were stored, such as a
+    /// URL without quotes, and allocates for every value that is read.
     /// </remarks>
     private static bool IsServable(ReadOnlySpan<char> contentType)
     {

@@ -27,7 +27,10 @@ public abstract record PutOperand : KeyOperand
     [Description("The value as base64 or base64url.")]
     public string? Value64 { get; init; }
 
-    [Description("Media type. By default text/plain for value, application/json for json, and application/octet-stream for value64.")]
+    [Description(
+        "Media type. By default text/plain for value, application/json for json, "
+            + "and application/octet-stream for value64."
+    )]
     public string? ContentType { get; init; }
 
     [Description("Time to live, like 60s, 15m, 1h or 7d.")]

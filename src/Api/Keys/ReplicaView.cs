@@ -35,27 +35,33 @@ public sealed record ReplicaView
     [Description("Only for replicas of eventual partitions that are in memory.")]
     public EventualReplicaView? Eventual { get; init; }
 
-    internal static ReplicaView Of(ReplicaStatus replica) => new()
-    {
-        Node = replica.Node,
-        Id = replica.Id,
-        Role = replica.Role,
-        State = replica.State,
-        Lsn = replica.Lsn.Value,
-        Applied = replica.Applied.Value,
-        Lag = replica.Lag,
-        Detail = replica.Detail,
-        Eventual = EventualReplicaView.Of(replica.Eventual),
-    };
+    internal static ReplicaView Of(ReplicaStatus replica) =>
+        new()
+        {
+            Node = replica.Node,
+            Id = replica.Id,
+            Role = replica.Role,
+            State = replica.State,
+            Lsn = replica.Lsn.Value,
+            Applied = replica.Applied.Value,
+            Lag = replica.Lag,
+            Detail = replica.Detail,
+            Eventual = EventualReplicaView.Of(replica.Eventual),
+        };
 }
 
 /// <summary>The part of a replica's status that only eventual partitions have.</summary>
 public sealed record EventualReplicaView
 {
-    [Description("Whether it may lack writes that it acknowledged. It then does not count for reads until it has been compared with all others.")]
+    [Description(
+        "Whether it may lack writes that it acknowledged. "
+            + "It then does not count for reads until it has been compared with all others."
+    )]
     public required bool NeedsRepair { get; init; }
 
-    [Description("When it last had the same state as all others, RFC 3339; null if that did not happen since its node started.")]
+    [Description(
+        "When it last had the same state as all others, RFC 3339; null if that did not happen since its node started."
+    )]
     public required string? LastAgreement { get; init; }
 
     [Description("Whether it takes part. A new replica accepts no writes before it has joined.")]
@@ -76,15 +82,18 @@ public sealed record EventualReplicaView
     [Description("Number of resolved conflicts that it has recorded.")]
     public required long ResolvedConflicts { get; init; }
 
-    internal static EventualReplicaView? Of(EventualReplicaReport? report) => report is null ? null : new()
-    {
-        NeedsRepair = report.NeedsRepair,
-        LastAgreement = report.LastAgreement?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture),
-        Joined = report.IsJoined,
-        Epoch = report.Epoch,
-        Root = report.Root.ToString("x16", CultureInfo.InvariantCulture),
-        Conflicted = report.Conflicted,
-        Tombstones = report.Tombstones,
-        ResolvedConflicts = report.ResolvedConflicts,
-    };
+    internal static EventualReplicaView? Of(EventualReplicaReport? report) =>
+        report is null
+            ? null
+            : new()
+            {
+                NeedsRepair = report.NeedsRepair,
+                LastAgreement = report.LastAgreement?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture),
+                Joined = report.IsJoined,
+                Epoch = report.Epoch,
+                Root = report.Root.ToString("x16", CultureInfo.InvariantCulture),
+                Conflicted = report.Conflicted,
+                Tombstones = report.Tombstones,
+                ResolvedConflicts = report.ResolvedConflicts,
+            };
 }

@@ -11,11 +11,15 @@ internal static class ScanAnswers
 {
     public const string NdJson = "application/x-ndjson";
 
-    public static Task WriteAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact) => WantsNdJson(context.Request)
-        ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
-        : WriteObjectAsync(context, result, cursor, keysOnly, exact);
+    public static Task WriteAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact) =>
+        WantsNdJson(context.Request)
+            ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
+            : WriteObjectAsync(context, result, cursor, keysOnly, exact);
 
-    /// <summary>Writes one row. A transaction's own write has no version yet. With <paramref name="exact"/>, JSON is written as text, which keeps its white space.</summary>
+    /// <summary>
+    /// Writes one row. A transaction's own write has no version yet. With <paramref name="exact"/>, JSON is written as
+    /// text, which keeps its white space.
+    /// </summary>
     public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly, bool exact)
     {
         writer.WriteStartObject();
@@ -35,12 +39,22 @@ internal static class ScanAnswers
     {
         if (!MediaTypeHeaderValue.TryParseList(request.Headers.Accept, out var accepted))
             return false;
-        double QualityOf(string mediaType) => accepted.FirstOrDefault(range => range.MediaType.Equals(mediaType, StringComparison.OrdinalIgnoreCase)) is { } range ? range.Quality ?? 1 : 0;
+        double QualityOf(string mediaType) =>
+            accepted.FirstOrDefault(range => range.MediaType.Equals(mediaType, StringComparison.OrdinalIgnoreCase))
+                is { } range
+                ? range.Quality ?? 1
+                : 0;
         var quality = QualityOf(NdJson);
         return quality > 0 && quality >= QualityOf("application/json");
     }
 
-    private static async Task WriteObjectAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact)
+    private static async Task WriteObjectAsync(
+        HttpContext context,
+        ScanResult result,
+        string? cursor,
+        bool keysOnly,
+        bool exact
+    )
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -61,7 +75,13 @@ internal static class ScanAnswers
     }
 
     // Every line is an item, so the cursor is in a header.
-    private static async Task WriteLinesAsync(HttpContext context, ScanResult result, string? cursor, bool keysOnly, bool exact)
+    private static async Task WriteLinesAsync(
+        HttpContext context,
+        ScanResult result,
+        string? cursor,
+        bool keysOnly,
+        bool exact
+    )
     {
         context.Response.ContentType = NdJson;
         if (cursor is not null)

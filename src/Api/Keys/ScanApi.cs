@@ -7,7 +7,13 @@ namespace GrainDb.Api.Keys;
 
 internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
 {
-    private static readonly string[] Parameters = [.. ScanQueries.Parameters, KeysApi.AsOfParameter, Consistency.Parameter, KeyRequest.ExplainParameter];
+    private static readonly string[] Parameters =
+    [
+        .. ScanQueries.Parameters,
+        KeysApi.AsOfParameter,
+        Consistency.Parameter,
+        KeyRequest.ExplainParameter,
+    ];
 
     public async ValueTask<Failure?> ScanAsync(HttpContext context)
     {
@@ -24,12 +30,26 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
             query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
         }
 
-        var result = await store.ScanAsync(request.Keyspace, query, request.Consistency, request.Timeout, context.RequestAborted);
+        var result = await store.ScanAsync(
+            request.Keyspace,
+            query,
+            request.Consistency,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: query.ResumeKey is not null);
 
-        var next = result.ResumeKey is { } resume ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format()) : null;
-        KeyHeaders.SetRead(context.Response.Headers, result.ReadTimestamp, result.Staleness, result.ServedBy, request.Session);
+        var next = result.ResumeKey is { } resume
+            ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format())
+            : null;
+        KeyHeaders.SetRead(
+            context.Response.Headers,
+            result.ReadTimestamp,
+            result.Staleness,
+            result.ServedBy,
+            request.Session
+        );
         await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;
     }

@@ -17,8 +17,8 @@ namespace GrainDb.Api.Keys;
 ///     17      n  resume key, a routing key: at most 8 + 4096 bytes; in restored history 8 more
 ///   17+n      4  CRC-32C of all before
 /// </code>
-/// A cursor is only valid for its query. It needs no protection, because a client could request the same page with <c>asOf</c> and bounds.
-/// Only API keys with scopes could not; see <see cref="Access.SealedCursor"/>.
+/// A cursor is only valid for its query. It needs no protection, because a client could request the same page with
+/// <c>asOf</c> and bounds. Only API keys with scopes could not; see <see cref="Access.SealedCursor"/>.
 /// </summary>
 /// <param name="QueryHash">Hash of its query.</param>
 /// <param name="ReadTimestamp">Snapshot of all pages.</param>
@@ -66,14 +66,21 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
         var cursor = new ScanCursor(
             BinaryPrimitives.ReadUInt64BigEndian(body[1..]),
             new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
-            body[HeaderLength..].ToArray());
+            body[HeaderLength..].ToArray()
+        );
         return cursor.QueryHash == queryHash && !cursor.ReadTimestamp.IsZero
             ? cursor
-            : throw BadInput.Request("The cursor belongs to another query. Repeat keyspace, prefix or bounds, reverse, keysOnly and asOf of the first page.");
+            : throw BadInput.Request(
+                "The cursor belongs to another query. Repeat keyspace, prefix or bounds, reverse, "
+                    + "keysOnly and asOf of the first page."
+            );
     }
 
     public bool Equals(ScanCursor? other) =>
-        other is not null && QueryHash == other.QueryHash && ReadTimestamp == other.ReadTimestamp && ResumeKey.AsSpan().SequenceEqual(other.ResumeKey);
+        other is not null
+        && QueryHash == other.QueryHash
+        && ReadTimestamp == other.ReadTimestamp
+        && ResumeKey.AsSpan().SequenceEqual(other.ResumeKey);
 
     public override int GetHashCode() => HashCode.Combine(QueryHash, ReadTimestamp, ResumeKey.Length);
 
@@ -86,5 +93,6 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
         hash.AppendData(bytes);
     }
 
-    private static GrainDbException Malformed() => BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
+    private static GrainDbException Malformed() =>
+        BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
 }

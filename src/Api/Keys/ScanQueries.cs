@@ -9,7 +9,19 @@ internal static class ScanQueries
     public const string ExactParameter = "exact";
 
     public static readonly string[] Parameters =
-        ["prefix", "prefix64", "start", "start64", "end", "end64", "limit", "reverse", "keysOnly", ExactParameter, CursorParameter];
+    [
+        "prefix",
+        "prefix64",
+        "start",
+        "start64",
+        "end",
+        "end64",
+        "limit",
+        "reverse",
+        "keysOnly",
+        ExactParameter,
+        CursorParameter,
+    ];
 
     /// <summary>Parses the query without its cursor.</summary>
     public static ScanQuery Read(QueryParameters parameters, Timestamp asOf)
@@ -23,7 +35,9 @@ internal static class ScanQueries
         if (end is { Length: 0 })
             end = null;
         if (start is not null && end is not null && start.AsSpan().SequenceCompareTo(end) >= 0)
-            throw BadInput.Request("start must be below end. start is the first key of the interval, end the first key after it.");
+            throw BadInput.Request(
+                "start must be below end. start is the first key of the interval, end the first key after it."
+            );
 
         return new ScanQuery(
             prefix ?? start ?? [],
@@ -32,7 +46,8 @@ internal static class ScanQueries
             parameters.Integer("limit", KeyLimits.DefaultScanLimit, 1, KeyLimits.MaxScanLimit),
             parameters.Flag("reverse"),
             parameters.Flag("keysOnly"),
-            ResumeKey: null);
+            ResumeKey: null
+        );
     }
 
     // A conditional expression would convert a null array to an empty memory, which is an end below every key.

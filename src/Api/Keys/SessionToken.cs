@@ -8,9 +8,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Keys;
 
 /// <summary>
-/// Parses and formats <c>GrainDb-Session</c>: the highest timestamp that a session has seen, so that later reads at other nodes are not older.
-/// The text is base64url of 12 bytes, big-endian: version 1 (1), timestamp (8), low 24 bits of their CRC-32C (3). The checksum only detects
-/// damage. The token needs no protection, because a client could send any timestamp in <c>asOf</c>.
+/// Parses and formats <c>GrainDb-Session</c>: the highest timestamp that a session has seen, so that later reads at
+/// other nodes are not older. The text is base64url of 12 bytes, big-endian: version 1 (1), timestamp (8), low 24 bits
+/// of their CRC-32C (3). The checksum only detects damage. The token needs no protection, because a client could send
+/// any timestamp in <c>asOf</c>.
 /// </summary>
 internal static class SessionToken
 {
@@ -32,10 +33,12 @@ internal static class SessionToken
             return Timestamp.Zero;
         Span<byte> bytes = stackalloc byte[Length];
         Span<byte> expected = stackalloc byte[Length];
-        if (token.Length != EncodedLength
+        if (
+            token.Length != EncodedLength
             || Base64Url.DecodeFromChars(token, bytes, out _, out var written) != OperationStatus.Done
             || written != Length
-            || bytes[0] != Version)
+            || bytes[0] != Version
+        )
             throw Malformed();
         var seen = new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(bytes[1..]));
         Write(seen, expected);

@@ -19,8 +19,11 @@ internal readonly record struct TransactionRequest(TransactionId Transaction, Ti
     /// <summary>Parses route, query and headers.</summary>
     public static TransactionRequest Read(HttpContext context, string? refuseIdempotency)
     {
-        var id = context.Request.RouteValues.TryGetValue(IdParameter, out var value) ? ParseId((string?)value) : TransactionId.None;
-        if (!HttpMethods.IsGet(context.Request.Method)) // any key can ask for the outcome, also the successor of one that was revoked during a commit
+        var id = context.Request.RouteValues.TryGetValue(IdParameter, out var value)
+            ? ParseId((string?)value)
+            : TransactionId.None;
+        // Any key can ask for the outcome, also the successor of one that was revoked during a commit.
+        if (!HttpMethods.IsGet(context.Request.Method))
             Caller.Of(context)?.RequireOwn(id);
         QueryParameters.Read(context);
         var headers = context.Request.Headers;
@@ -28,21 +31,35 @@ internal readonly record struct TransactionRequest(TransactionId Transaction, Ti
         RefuseConsistency(headers);
         if (refuseIdempotency is not null)
             IdempotencyKey.Refuse(headers, refuseIdempotency);
-        return new(id, KeyRequest.ReadTimeout(headers), SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader)));
+        return new(
+            id,
+            KeyRequest.ReadTimeout(headers),
+            SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader))
+        );
     }
 
     /// <summary>Parses the id in a path. An invalid id fails without a look-up.</summary>
-    public static TransactionId ParseId(string? text) => TransactionId.TryParse(text, out var id) && !id.IsNone
-        ? id
-        : throw BadInput.Of(ErrorCode.TransactionNotFound, $"There is no transaction '{QueryParameters.Shorten(text ?? "")}'; "
-            + "an id has 32 hex digits, as in the answer of POST /v1/txn.");
+    public static TransactionId ParseId(string? text) =>
+        TransactionId.TryParse(text, out var id) && !id.IsNone
+            ? id
+            : throw BadInput.Of(
+                ErrorCode.TransactionNotFound,
+                $"There is no transaction '{QueryParameters.Shorten(text ?? "")}'; "
+                    + "an id has 32 hex digits, as in the answer of POST /v1/txn."
+            );
 
     public static void RefuseConsistency(IHeaderDictionary headers)
     {
         if (headers.ContainsKey(Consistency.Header))
-            throw BadInput.Request($"{Consistency.Header} is not supported on transactions: they read one snapshot, and a quorum of every range commits them.");
+            throw BadInput.Request(
+                $"{Consistency.Header} is not supported on transactions: "
+                    + "they read one snapshot, and a quorum of every range commits them."
+            );
     }
 
     public static Failure NotFound(TransactionId id) =>
-        Failure.NotApplied(ErrorCode.TransactionNotFound, $"There is no transaction {id}: it never existed, or its outcome is no longer stored.");
+        Failure.NotApplied(
+            ErrorCode.TransactionNotFound,
+            $"There is no transaction {id}: it never existed, or its outcome is no longer stored."
+        );
 }

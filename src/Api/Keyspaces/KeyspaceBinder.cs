@@ -15,10 +15,15 @@ internal static class KeyspaceBinder
     public static void CheckName(string name)
     {
         if (!KeyspaceName.IsValid(name))
-            throw BadInput.Request($"The keyspace name '{QueryParameters.Shorten(name)}' is invalid; it must be {KeyspaceName.Rule}.");
+            throw BadInput.Request(
+                $"The keyspace name '{QueryParameters.Shorten(name)}' is invalid; it must be {KeyspaceName.Rule}."
+            );
         if (name.StartsWith(KeyspaceName.SystemPrefix, StringComparison.Ordinal))
-            throw BadInput.Of(ErrorCode.Forbidden, $"The keyspace '{name}' cannot be created, changed or deleted: "
-                + $"names with {KeyspaceName.SystemPrefix} are reserved.");
+            throw BadInput.Of(
+                ErrorCode.Forbidden,
+                $"The keyspace '{name}' cannot be created, changed or deleted: "
+                    + $"names with {KeyspaceName.SystemPrefix} are reserved."
+            );
     }
 
     public static KeyspaceDescriptor Bind(string name, KeyspaceBody body)
@@ -28,7 +33,10 @@ internal static class KeyspaceBinder
         if (body.Family == "eventual")
             return BindEventual(name, body);
         if (body.Conflict is not null || body.Sloppy is not null)
-            throw BadInput.Unsupported($"{(body.Conflict is not null ? "conflict" : "sloppy")} needs family eventual: writes of a strong keyspace never conflict.");
+            throw BadInput.Unsupported(
+                $"{(body.Conflict is not null ? "conflict" : "sloppy")} needs family eventual: "
+                    + "writes of a strong keyspace never conflict."
+            );
         var partitioning = body.Partitioning switch
         {
             null or "range" => KeyspacePartitioning.Range,
@@ -43,7 +51,9 @@ internal static class KeyspaceBinder
             Partitioning = partitioning,
             Partitions = BindPartitions(body.Partitions, partitioning, splitKeys),
             ReplicationFactor = BindFactor(body.ReplicationFactor),
-            Retention = body.Retention is null ? TimeSpan.FromHours(1) : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention),
+            Retention = body.Retention is null
+                ? TimeSpan.FromHours(1)
+                : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention),
             SplitKeys = splitKeys,
             DefaultIsolation = BindIsolation(body) ?? IsolationLevel.Snapshot,
             Regions = RegionsBinder.Bind(body.Regions),
@@ -55,7 +65,9 @@ internal static class KeyspaceBinder
         if (body.Partitioning is not (null or "hash"))
         {
             throw body.Partitioning == "range"
-                ? BadInput.Unsupported("Family eventual does not support partitioning range, because it has no scans. Use hash.")
+                ? BadInput.Unsupported(
+                    "Family eventual does not support partitioning range, because it has no scans. Use hash."
+                )
                 : Wrong("partitioning", body.Partitioning, "hash in an eventual keyspace");
         }
 
@@ -70,7 +82,11 @@ internal static class KeyspaceBinder
             Name = name,
             Family = KeyspaceFamily.Eventual,
             Partitioning = KeyspacePartitioning.Hash,
-            Partitions = Bounded("partitions", body.Partitions ?? KeyspaceLimits.DefaultEventualPartitions, KeyspaceLimits.MaxPartitions),
+            Partitions = Bounded(
+                "partitions",
+                body.Partitions ?? KeyspaceLimits.DefaultEventualPartitions,
+                KeyspaceLimits.MaxPartitions
+            ),
             ReplicationFactor = BindFactor(body.ReplicationFactor),
             Conflict = body.Conflict switch
             {
@@ -80,18 +96,26 @@ internal static class KeyspaceBinder
                 "crdt:orset" => ConflictPolicy.ObservedRemoveSet,
                 "crdt:lwwmap" => ConflictPolicy.LastWriterWinsMap,
                 "crdt:register" => ConflictPolicy.Register,
-                var other => throw Wrong("conflict", other, "siblings, lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register"),
+                var other => throw Wrong(
+                    "conflict",
+                    other,
+                    "siblings, lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register"
+                ),
             },
             Sloppy = body.Sloppy ?? false,
             Regions = RegionsBinder.Bind(body.Regions),
         };
     }
 
-    private static int BindFactor(int? factor) => factor is { } wanted
-        ? Bounded("replicationFactor", wanted, KeyspaceLimits.MaxReplicationFactor)
-        : KeyspaceDescriptor.DefaultReplicationFactor;
+    private static int BindFactor(int? factor) =>
+        factor is { } wanted
+            ? Bounded("replicationFactor", wanted, KeyspaceLimits.MaxReplicationFactor)
+            : KeyspaceDescriptor.DefaultReplicationFactor;
 
-    /// <summary>Converts a body to a change. Only the number of replicas, retention, default isolation and regions can change; of a system keyspace only the regions.</summary>
+    /// <summary>
+    /// Converts a body to a change. Only the number of replicas, retention, default isolation and regions can change;
+    /// of a system keyspace only the regions.
+    /// </summary>
     public static KeyspacePatch BindPatch(string name, KeyspaceBody body)
     {
         var regions = RegionsBinder.Bind(body.Regions);
@@ -109,17 +133,36 @@ internal static class KeyspaceBinder
             _ => null,
         };
         if (fixedMember is not null)
-            throw BadInput.Request($"{fixedMember} is fixed when the keyspace is created; only replicationFactor, retention, defaultIsolation and regions can change.");
-        return body.Retention is null && body.DefaultIsolation is null && body.ReplicationFactor is null && regions is null
-            ? throw BadInput.Request("The body changes nothing; give replicationFactor, retention, defaultIsolation or regions.")
-            : new KeyspacePatch(body.Retention is null ? null : Duration.Read("retention", body.Retention, KeyspaceLimits.MinRetention, KeyspaceLimits.MaxRetention), BindIsolation(body))
+            throw BadInput.Request(
+                $"{fixedMember} is fixed when the keyspace is created; "
+                    + "only replicationFactor, retention, defaultIsolation and regions can change."
+            );
+        return
+            body.Retention is null && body.DefaultIsolation is null && body.ReplicationFactor is null && regions is null
+            ? throw BadInput.Request(
+                "The body changes nothing; give replicationFactor, retention, defaultIsolation or regions."
+            )
+            : new KeyspacePatch(
+                body.Retention is null
+                    ? null
+                    : Duration.Read(
+                        "retention",
+                        body.Retention,
+                        KeyspaceLimits.MinRetention,
+                        KeyspaceLimits.MaxRetention
+                    ),
+                BindIsolation(body)
+            )
             {
-                ReplicationFactor = body.ReplicationFactor is { } factor ? Bounded("replicationFactor", factor, KeyspaceLimits.MaxReplicationFactor) : null,
+                ReplicationFactor = body.ReplicationFactor is { } factor
+                    ? Bounded("replicationFactor", factor, KeyspaceLimits.MaxReplicationFactor)
+                    : null,
                 Regions = regions,
             };
     }
 
-    private static IsolationLevel? BindIsolation(KeyspaceBody body) => Transactions.Isolation.Parse(body.DefaultIsolation, "defaultIsolation");
+    private static IsolationLevel? BindIsolation(KeyspaceBody body) =>
+        Transactions.Isolation.Parse(body.DefaultIsolation, "defaultIsolation");
 
     private static void CheckFamily(KeyspaceBody body)
     {
@@ -135,8 +178,10 @@ internal static class KeyspaceBinder
             return Bounded("partitions", partitions ?? 1, KeyspaceLimits.MaxPartitions);
         var ranges = splitKeys.Length + 1;
         if (partitions is { } wanted && Bounded("partitions", wanted, KeyspaceLimits.MaxPartitions) != ranges)
-            throw BadInput.Request($"partitions is {wanted}, but {splitKeys.Length} splitKeys make {ranges}. "
-                + $"Give {wanted - 1} splitKeys, or use partitioning hash.");
+            throw BadInput.Request(
+                $"partitions is {wanted}, but {splitKeys.Length} splitKeys make {ranges}. "
+                    + $"Give {wanted - 1} splitKeys, or use partitioning hash."
+            );
         return ranges;
     }
 
@@ -147,7 +192,9 @@ internal static class KeyspaceBinder
         if (partitioning == KeyspacePartitioning.Hash)
             throw BadInput.Request("Partitioning hash does not support splitKeys; use partitions.");
         if (splitKeys.Count >= KeyspaceLimits.MaxPartitions)
-            throw BadInput.Request($"splitKeys has {splitKeys.Count} keys; the limit is {KeyspaceLimits.MaxPartitions - 1}.");
+            throw BadInput.Request(
+                $"splitKeys has {splitKeys.Count} keys; the limit is {KeyspaceLimits.MaxPartitions - 1}."
+            );
         var keys = new byte[splitKeys.Count][];
         for (var i = 0; i < keys.Length; i++)
         {
@@ -155,15 +202,18 @@ internal static class KeyspaceBinder
             if (KeyDecoder.CheckLength(keys[i]) is { } failure)
                 throw BadInput.Of(failure.Code, $"splitKeys[{i}]: {failure.Detail}");
             if (i > 0 && keys[i - 1].AsSpan().SequenceCompareTo(keys[i]) >= 0)
-                throw BadInput.Request($"splitKeys[{i}] is not above splitKeys[{i - 1}]; sort them by their bytes, without duplicates.");
+                throw BadInput.Request(
+                    $"splitKeys[{i}] is not above splitKeys[{i - 1}]; sort them by their bytes, without duplicates."
+                );
         }
 
         return keys;
     }
 
-    private static int Bounded(string member, int value, int most) => value >= 1 && value <= most
-        ? value
-        : throw BadInput.Request($"{member} is {value}; it must be from 1 to {most}.");
+    private static int Bounded(string member, int value, int most) =>
+        value >= 1 && value <= most
+            ? value
+            : throw BadInput.Request($"{member} is {value}; it must be from 1 to {most}.");
 
     private static GrainDbException Wrong(string member, string value, string rule) =>
         BadInput.Request($"{member} is '{QueryParameters.Shorten(value)}'; it must be {rule}.");

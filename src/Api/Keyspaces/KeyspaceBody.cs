@@ -3,41 +3,64 @@ using System.Text.Json;
 
 namespace GrainDb.Api.Keyspaces;
 
-/// <summary>The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation and regions.</summary>
+/// <summary>
+/// The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation and
+/// regions.
+/// </summary>
 public sealed record KeyspaceBody
 {
     [Description("strong (default): linearizable keys and transactions. eventual: any replica accepts writes.")]
     public string? Family { get; init; }
 
-    [Description("range (default of strong keyspaces): scans return keys in order. "
-        + "hash (always in eventual keyspaces): even load; scans return keys in the order of their hashes.")]
+    [Description(
+        "range (default of strong keyspaces): scans return keys in order. "
+            + "hash (always in eventual keyspaces): even load; scans return keys in the order of their hashes."
+    )]
     public string? Partitioning { get; init; }
 
-    [Description("Number of ranges at creation, 1 to 4096. By default 32 in eventual keyspaces, else 1. "
-        + "Under range partitioning it is the number of splitKeys plus 1.")]
+    [Description(
+        "Number of ranges at creation, 1 to 4096. By default 32 in eventual keyspaces, else 1. "
+            + "Under range partitioning it is the number of splitKeys plus 1."
+    )]
     public int? Partitions { get; init; }
 
     [Description("Replicas of each range, 1 to 7; 3 by default, or the number of nodes of a smaller cluster.")]
     public int? ReplicationFactor { get; init; }
 
-    [Description("How long old versions stay readable: 60s to 365d, 1h by default. Can be changed later. Not in eventual keyspaces, which keep no old versions.")]
+    [Description(
+        "How long old versions stay readable: 60s to 365d, 1h by default. Can be changed later. "
+            + "Not in eventual keyspaces, which keep no old versions."
+    )]
     public string? Retention { get; init; }
 
-    [Description("Isolation of transactions that name none: snapshot (default) or serializable. A transaction over several keyspaces takes the strictest. "
-        + "Can be changed later.")]
+    [Description(
+        "Isolation of transactions that name none: snapshot (default) or serializable. "
+            + "A transaction over several keyspaces takes the strictest. Can be changed later."
+    )]
     public string? DefaultIsolation { get; init; }
 
-    [Description("Keys at which a range-partitioned keyspace is split, ascending. Each is a string, or {\"key64\": …} for arbitrary bytes.")]
+    [Description(
+        "Keys at which a range-partitioned keyspace is split, ascending. Each is a string, or {\"key64\": "
+            + "…} for arbitrary bytes."
+    )]
     public IReadOnlyList<SplitKey>? SplitKeys { get; init; }
 
-    [Description("How an eventual keyspace resolves concurrent writes: siblings (default), lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register.")]
+    [Description(
+        "How an eventual keyspace resolves concurrent writes: "
+            + "siblings (default), lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register."
+    )]
     public string? Conflict { get; init; }
 
-    [Description("In eventual keyspaces: whether hints on other nodes count toward the level of a write; false by default.")]
+    [Description(
+        "In eventual keyspaces: whether hints on other nodes count toward the level of a write; false by default."
+    )]
     public bool? Sloppy { get; init; }
 
-    [Description("Where the data is kept. Strong: {\"home\":\"eu\",\"survive\":\"node\"|\"region\",\"readers\":[\"us\"],\"rules\":[{\"prefix\":\"us/\",\"home\":\"us\"}]}; "
-        + "required where the database has several regions. Eventual: [\"eu\",\"us\"], each with replicationFactor replicas. Can be changed later.")]
+    [Description(
+        "Where the data is kept. Strong: {\"home\":\"eu\",\"survive\":\"node\"|\"region\",\"readers\":[\"us\"],"
+            + "\"rules\":[{\"prefix\":\"us/\",\"home\":\"us\"}]}; required where the database has several regions. "
+            + "Eventual: [\"eu\",\"us\"], each with replicationFactor replicas. Can be changed later."
+    )]
     public JsonElement Regions { get; init; }
 
     [Description("Not supported in this version.")]

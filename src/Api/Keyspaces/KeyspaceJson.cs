@@ -6,6 +6,7 @@ namespace GrainDb.Api.Keyspaces;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(KeyspaceBody))]
 internal sealed partial class KeyspaceJson : JsonSerializerContext;

@@ -17,6 +17,8 @@ internal sealed class KeyspacePlanApi(IClusterTopology topology, ApiOptions opti
         if (RegionsBinder.Bind(body.Regions) is null)
             throw BadInput.Request("regions is missing; a plan tells what other regions would move and cost.");
         using var deadline = Deadline.Start(context);
-        return TypedResults.Ok(await topology.PlanKeyspaceAsync(name, KeyspaceBinder.BindPatch(name, body), deadline.Token));
+        return TypedResults.Ok(
+            await topology.PlanKeyspaceAsync(name, KeyspaceBinder.BindPatch(name, body), deadline.Token)
+        );
     }
 }

@@ -13,15 +13,27 @@ public sealed record KeyspaceView(
     string Partitioning,
     [property: Description("Ranges at its creation. /v1/ranges has the present ones.")] int Partitions,
     int ReplicationFactor,
-    [property: Description("How long old versions stay readable; null for an eventual keyspace, which keeps none.")] string? Retention,
-    [property: Description("Isolation of transactions that name none; null for an eventual keyspace, which has no transactions.")] string? DefaultIsolation,
-    [property: Description("How concurrent writes are resolved; null for a strong keyspace, where they never conflict.")] string? Conflict,
-    [property: Description("Whether hints count toward the level of a write; null for a strong keyspace.")] bool? Sloppy,
+    [property: Description("How long old versions stay readable; null for an eventual keyspace, which keeps none.")]
+        string? Retention,
+    [property: Description(
+        "Isolation of transactions that name none; null for an eventual keyspace, which has no transactions."
+    )]
+        string? DefaultIsolation,
+    [property: Description(
+        "How concurrent writes are resolved; null for a strong keyspace, where they never conflict."
+    )]
+        string? Conflict,
+    [property: Description("Whether hints count toward the level of a write; null for a strong keyspace.")]
+        bool? Sloppy,
     IReadOnlyList<SplitKey> SplitKeys,
     bool System,
-    long Generation)
+    long Generation
+)
 {
-    [Description("Where the data is kept, as a request gives it. Missing if the keyspace stays in the region in which it was created.")]
+    [Description(
+        "Where the data is kept, as a request gives it. "
+            + "Missing if the keyspace stays in the region in which it was created."
+    )]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public object? Regions { get; init; }
 
@@ -29,22 +41,24 @@ public sealed record KeyspaceView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Operation { get; init; }
 
-    internal static KeyspaceView Of(KeyspaceDescriptor keyspace) => new(
-        keyspace.Name,
-        keyspace.Family == KeyspaceFamily.Strong ? "strong" : "eventual",
-        keyspace.Partitioning == KeyspacePartitioning.Range ? "range" : "hash",
-        keyspace.Partitions,
-        keyspace.ReplicationFactor,
-        keyspace.Family == KeyspaceFamily.Strong ? Duration.Format(keyspace.Retention) : null,
-        keyspace.Family == KeyspaceFamily.Strong ? Transactions.Isolation.NameOf(keyspace.DefaultIsolation) : null,
-        keyspace.Family == KeyspaceFamily.Eventual ? KeyspaceFinder.NameOf(keyspace.Conflict) : null,
-        keyspace.Family == KeyspaceFamily.Eventual ? keyspace.Sloppy : null,
-        [.. keyspace.SplitKeys.Select(key => new SplitKey(key))],
-        keyspace.IsSystem,
-        keyspace.Generation)
-    {
-        Regions = HomesView.Of(keyspace.Regions),
-    };
+    internal static KeyspaceView Of(KeyspaceDescriptor keyspace) =>
+        new(
+            keyspace.Name,
+            keyspace.Family == KeyspaceFamily.Strong ? "strong" : "eventual",
+            keyspace.Partitioning == KeyspacePartitioning.Range ? "range" : "hash",
+            keyspace.Partitions,
+            keyspace.ReplicationFactor,
+            keyspace.Family == KeyspaceFamily.Strong ? Duration.Format(keyspace.Retention) : null,
+            keyspace.Family == KeyspaceFamily.Strong ? Transactions.Isolation.NameOf(keyspace.DefaultIsolation) : null,
+            keyspace.Family == KeyspaceFamily.Eventual ? KeyspaceFinder.NameOf(keyspace.Conflict) : null,
+            keyspace.Family == KeyspaceFamily.Eventual ? keyspace.Sloppy : null,
+            [.. keyspace.SplitKeys.Select(key => new SplitKey(key))],
+            keyspace.IsSystem,
+            keyspace.Generation
+        )
+        {
+            Regions = HomesView.Of(keyspace.Regions),
+        };
 }
 
 /// <summary>All keyspaces by name.</summary>

@@ -20,7 +20,13 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         using var deadline = Deadline.Start(context);
         var keyspaces = await catalog.ListAsync(deadline.Token);
         var caller = Caller.Of(context);
-        return TypedResults.Ok(new KeyspaceList([.. keyspaces.Where(keyspace => caller?.Sees(keyspace.Name) != false).Select(keyspace => ViewFor(caller, keyspace))]));
+        return TypedResults.Ok(
+            new KeyspaceList([
+                .. keyspaces
+                    .Where(keyspace => caller?.Sees(keyspace.Name) != false)
+                    .Select(keyspace => ViewFor(caller, keyspace)),
+            ])
+        );
     }
 
     public async Task<Ok<KeyspaceView>> GetAsync(string name, HttpContext context)
@@ -56,11 +62,16 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         var idempotencyKey = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var patch = KeyspaceBinder.BindPatch(name, JsonBody.Parse(bytes, KeyspaceJson.Default.KeyspaceBody));
-        if (patch is not { Retention: null, DefaultIsolation: null }
-            && await directory.FindAsync(name, KeyRequest.ReadTimeout(context.Request.Headers), deadline.Token) is { Family: KeyspaceFamily.Eventual })
+        if (
+            patch is not { Retention: null, DefaultIsolation: null }
+            && await directory.FindAsync(name, KeyRequest.ReadTimeout(context.Request.Headers), deadline.Token)
+                is { Family: KeyspaceFamily.Eventual }
+        )
         {
-            throw BadInput.Unsupported($"The keyspace '{name}' is eventual, so it has neither retention nor defaultIsolation: "
-                + "it keeps no old versions and has no transactions.");
+            throw BadInput.Unsupported(
+                $"The keyspace '{name}' is eventual, so it has neither retention nor defaultIsolation: "
+                    + "it keeps no old versions and has no transactions."
+            );
         }
 
         var stamp = RequestHash.Stamp(idempotencyKey, "PATCH /v1/keyspaces", name, bytes);
@@ -75,7 +86,9 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
         using var deadline = Deadline.Start(context);
         var confirmed = QueryParameters.Read(context, ConfirmParameter).Text(ConfirmParameter);
         if (confirmed != name)
-            throw BadInput.Request($"This would delete the keyspace with all its keys. Confirm it with ?{ConfirmParameter}={name}.");
+            throw BadInput.Request(
+                $"This would delete the keyspace with all its keys. Confirm it with ?{ConfirmParameter}={name}."
+            );
         var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), "DELETE /v1/keyspaces", name);
         var change = await catalog.DeleteAsync(name, stamp, deadline.Token);
         IdempotencyKey.SetReplay(context.Response.Headers, change.IsRepeated);
@@ -83,11 +96,26 @@ internal sealed class KeyspacesApi(IKeyspaceCatalog catalog, IKeyspaceDirectory 
     }
 
     /// <summary>Split keys and prefixes are keys, so a caller sees only those in its scopes.</summary>
-    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) => KeyspaceView.Of(caller is null ? keyspace : keyspace with
-    {
-        SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))],
-        Regions = keyspace.Regions is { } regions ? regions with { Rules = [.. regions.Rules.Where(rule => caller.Covers(keyspace.Name, Encoding.UTF8.GetBytes(rule.Prefix)))] } : null,
-    });
+    private static KeyspaceView ViewFor(Caller? caller, KeyspaceDescriptor keyspace) =>
+        KeyspaceView.Of(
+            caller is null
+                ? keyspace
+                : keyspace with
+                {
+                    SplitKeys = [.. keyspace.SplitKeys.Where(key => caller.Covers(keyspace.Name, key))],
+                    Regions = keyspace.Regions is { } regions
+                        ? regions with
+                        {
+                            Rules =
+                            [
+                                .. regions.Rules.Where(rule =>
+                                    caller.Covers(keyspace.Name, Encoding.UTF8.GetBytes(rule.Prefix))
+                                ),
+                            ],
+                        }
+                        : null,
+                }
+        );
 
     private static GrainDbException NotFound(string name) =>
         BadInput.Of(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{QueryParameters.Shorten(name)}'.");

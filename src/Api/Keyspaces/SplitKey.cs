@@ -18,9 +18,16 @@ internal sealed class SplitKeyConverter : JsonConverter<SplitKey>
     {
         if (reader.TokenType == JsonTokenType.String)
             return new SplitKey(Encoding.UTF8.GetBytes(reader.GetString()!));
-        if (reader.TokenType != JsonTokenType.StartObject || !reader.Read() || reader.TokenType != JsonTokenType.PropertyName)
+        if (
+            reader.TokenType != JsonTokenType.StartObject
+            || !reader.Read()
+            || reader.TokenType != JsonTokenType.PropertyName
+        )
             throw Wrong();
-        var encoded = reader.ValueTextEquals("key64"u8) ? true : reader.ValueTextEquals("key"u8) ? false : throw Wrong();
+        var encoded =
+            reader.ValueTextEquals("key64"u8) ? true
+            : reader.ValueTextEquals("key"u8) ? false
+            : throw Wrong();
         if (!reader.Read() || reader.TokenType != JsonTokenType.String)
             throw Wrong();
         var text = reader.GetString()!;
@@ -28,7 +35,9 @@ internal sealed class SplitKeyConverter : JsonConverter<SplitKey>
             throw Wrong();
         if (!encoded)
             return new SplitKey(Encoding.UTF8.GetBytes(text));
-        return KeyDecoder.TryDecodeBase64(text, "key64", out var bytes, out var failure) ? new SplitKey(bytes) : throw new JsonException(failure.Detail);
+        return KeyDecoder.TryDecodeBase64(text, "key64", out var bytes, out var failure)
+            ? new SplitKey(bytes)
+            : throw new JsonException(failure.Detail);
     }
 
     public override void Write(Utf8JsonWriter writer, SplitKey value, JsonSerializerOptions options)
@@ -44,5 +53,6 @@ internal sealed class SplitKeyConverter : JsonConverter<SplitKey>
         writer.WriteEndObject();
     }
 
-    private static JsonException Wrong() => new("A split key is a string, or an object with exactly one of key and key64.");
+    private static JsonException Wrong() =>
+        new("A split key is a string, or an object with exactly one of key and key64.");
 }

@@ -9,25 +9,35 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
     public const string DocumentName = "v1";
     public const string SecurityScheme = "apiKey";
 
-    public Task TransformAsync(OpenApiDocument document, OpenApiDocumentTransformerContext context, CancellationToken cancellationToken)
+    public Task TransformAsync(
+        OpenApiDocument document,
+        OpenApiDocumentTransformerContext context,
+        CancellationToken cancellationToken
+    )
     {
         document.Info = new OpenApiInfo
         {
             Title = "GrainDb",
             Version = DocumentName,
             Description =
-                "A distributed, multi-version key-value database. Values are raw bytes with a Content-Type; everything else is JSON. "
-                + "Versions are commit timestamps of 16 hex digits. Every GET route also supports HEAD. "
+                "A distributed, multi-version key-value database. Values are raw bytes with a Content-Type; everything "
+                + "else is JSON. Versions are commit timestamps of 16 hex digits. Every GET route also supports HEAD. "
                 + "Every error is an RFC 9457 problem document. Its outcome says whether the request took effect.",
         };
         document.Servers = [];
-        document.AddComponent<IOpenApiSecurityScheme>(SecurityScheme, new OpenApiSecurityScheme
-        {
-            Type = SecuritySchemeType.Http,
-            Scheme = "bearer",
-            Description = "An API key, where the node requires one. In each operation, x-role is the lowest role, and x-scopes says whether keys that are limited to keyspaces can use it.",
-        });
-        document.Security = [new() { [new OpenApiSecuritySchemeReference(SecurityScheme, document)] = [] }, []]; // the empty one: a node on loopback needs no key
+        document.AddComponent<IOpenApiSecurityScheme>(
+            SecurityScheme,
+            new OpenApiSecurityScheme
+            {
+                Type = SecuritySchemeType.Http,
+                Scheme = "bearer",
+                Description =
+                    "An API key, where the node requires one. In each operation, x-role is the lowest role, "
+                    + "and x-scopes says whether keys that are limited to keyspaces can use it.",
+            }
+        );
+        // The empty one: a node on loopback needs no key.
+        document.Security = [new() { [new OpenApiSecuritySchemeReference(SecurityScheme, document)] = [] }, []];
         return Task.CompletedTask;
     }
 }

@@ -20,14 +20,21 @@ public sealed record ProblemDescription(string Code, int Status, string Outcome,
 internal static class ProblemsApi
 {
     public static void MapProblems(this IEndpointRouteBuilder routes) =>
-        routes.MapGet("/problems/{code}", Get)
-            .WithName("getProblem").Needs(Permission.Manual).WithTags("Errors").WithSummary("Explain an error code")
+        routes
+            .MapGet("/problems/{code}", Get)
+            .WithName("getProblem")
+            .Needs(Permission.Manual)
+            .WithTags("Errors")
+            .WithSummary("Explain an error code")
             .WithPath("code", "The code of a problem document.")
             .WithAnswer(StatusCodes.Status200OK, "What the code means, and what to do.", typeof(ProblemDescription))
             .WithErrors(ErrorCode.RouteNotFound)
             .WithCacheControl(Caching.AnHour);
 
-    private static Ok<ProblemDescription> Get(string code) => ErrorTable.Find(code) is { } row
-        ? TypedResults.Ok(new ProblemDescription(row.Name, row.Status, ErrorTable.NameOf(row.Outcome), row.Title, row.Explanation))
-        : throw BadInput.Of(ErrorCode.RouteNotFound, $"There is no error code '{code}'.");
+    private static Ok<ProblemDescription> Get(string code) =>
+        ErrorTable.Find(code) is { } row
+            ? TypedResults.Ok(
+                new ProblemDescription(row.Name, row.Status, ErrorTable.NameOf(row.Outcome), row.Title, row.Explanation)
+            )
+            : throw BadInput.Of(ErrorCode.RouteNotFound, $"There is no error code '{code}'.");
 }

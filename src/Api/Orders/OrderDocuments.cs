@@ -9,13 +9,20 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Api.Orders;
 
 /// <summary>An article.</summary>
-public sealed record ArticleView(string Sku, long Available, [property: Description("Price of one piece, with two decimal places.")] string Price)
+public sealed record ArticleView(
+    string Sku,
+    long Available,
+    [property: Description("Price of one piece, with two decimal places.")] string Price
+)
 {
     internal static ArticleView Of(Article article) => new(article.Sku, article.Available, article.Price.ToString());
 }
 
 /// <summary>An account.</summary>
-public sealed record AccountView(string Id, [property: Description("Its balance, with two decimal places.")] string Balance)
+public sealed record AccountView(
+    string Id,
+    [property: Description("Its balance, with two decimal places.")] string Balance
+)
 {
     internal static AccountView Of(Account account) => new(account.Id, account.Balance.ToString());
 }
@@ -30,29 +37,58 @@ public sealed record ShipmentView(string OrderId, [property: Description("create
 public sealed record OrderItem(
     string Id,
     [property: Description(OrderStatus.Description)] string Status,
-    [property: Description("The current step; absent before the first and at the end."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Step,
-    [property: Description("Why it waits, is being undone, is stuck or was closed; absent otherwise."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason,
+    [property:
+        Description("The current step; absent before the first and at the end."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? Step,
+    [property:
+        Description("Why it waits, is being undone, is stuck or was closed; absent otherwise."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? Reason,
     string StartedAt,
-    string UpdatedAt)
+    string UpdatedAt
+)
 {
     internal static OrderItem Of(SagaSummary saga) =>
-        new(saga.Id, OrderStatus.Of(saga.Status), saga.Step, saga.Reason, Rfc3339.Format(saga.StartedAt), Rfc3339.Format(saga.UpdatedAt));
+        new(
+            saga.Id,
+            OrderStatus.Of(saga.Status),
+            saga.Step,
+            saga.Reason,
+            Rfc3339.Format(saga.StartedAt),
+            Rfc3339.Format(saga.UpdatedAt)
+        );
 }
 
 /// <summary>A page of orders.</summary>
 public sealed record OrderPage(
     IReadOnlyList<OrderItem> Items,
-    [property: Description("Send it as ?cursor= for the next page; absent on the last page."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Cursor);
+    [property:
+        Description("Send it as ?cursor= for the next page; absent on the last page."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? Cursor
+);
 
 /// <summary>An order.</summary>
 public sealed record OrderView(
     string Id,
     [property: Description(OrderStatus.Description)] string Status,
-    [property: Description("Its total price, with two decimal places; absent until its articles are reserved."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Amount,
-    [property: Description("The customer."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Customer,
-    [property: Description("The ordered articles."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<OrderLineBody>? Lines,
-    [property: Description("The payment."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] OrderPaymentBody? Payment,
-    [property: Description("The order's saga, as in GET /v1/sagas/{id}.")] SagaDocument Saga)
+    [property:
+        Description("Its total price, with two decimal places; absent until its articles are reserved."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? Amount,
+    [property: Description("The customer."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Customer,
+    [property: Description("The ordered articles."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        IReadOnlyList<OrderLineBody>? Lines,
+    [property: Description("The payment."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        OrderPaymentBody? Payment,
+    [property: Description("The order's saga, as in GET /v1/sagas/{id}.")] SagaDocument Saga
+)
 {
     internal static OrderView Of(SagaView saga)
     {
@@ -64,10 +100,13 @@ public sealed record OrderView(
             input?.Customer,
             input?.Lines?.Select(line => new OrderLineBody { Sku = line.Sku, Quantity = line.Quantity }).ToList(),
             input?.Payment is { } payment ? new OrderPaymentBody { Account = payment.Account } : null,
-            SagaDocument.Of(saga));
+            SagaDocument.Of(saga)
+        );
     }
 
-    /// <summary>Null for an invalid input. A client can send one by <c>POST /v1/sagas</c>; the first step then refuses it.</summary>
+    /// <summary>
+    /// Null for an invalid input. A client can send one by <c>POST /v1/sagas</c>; the first step then refuses it.
+    /// </summary>
     private static OrderInput? ReadInput(SagaView saga)
     {
         try
@@ -82,17 +121,26 @@ public sealed record OrderView(
 
     private static string? AmountOf(SagaView saga)
     {
-        if (saga.Steps.FirstOrDefault(step => step.Name == OrdersApi.ReservingStep) is not { Output.Length: > 0 } reserving)
+        if (
+            saga.Steps.FirstOrDefault(step => step.Name == OrdersApi.ReservingStep)
+            is not { Output.Length: > 0 } reserving
+        )
             return null;
         using var output = JsonDocument.Parse(reserving.Output);
-        return output.RootElement.ValueKind == JsonValueKind.Object && output.RootElement.TryGetProperty("amount", out var amount) ? amount.GetString() : null;
+        return
+            output.RootElement.ValueKind == JsonValueKind.Object
+            && output.RootElement.TryGetProperty("amount", out var amount)
+            ? amount.GetString()
+            : null;
     }
 }
 
 /// <summary>Converts the status of a saga to the status of its order.</summary>
 internal static class OrderStatus
 {
-    public const string Description = "pending: in progress; compensating: being undone; stuck: needs an operator; ended: completed, compensated or closedManually.";
+    public const string Description =
+        "pending: in progress; compensating: being undone; stuck: needs an operator; ended: "
+        + "completed, compensated or closedManually.";
 
     /// <summary>The statuses of sagas by the status of their order.</summary>
     private static readonly Dictionary<string, string[]> Sagas = new(StringComparer.Ordinal)

@@ -16,37 +16,92 @@ internal static class OrderRoutes
     private static readonly ErrorCode[] Calls = [ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown];
     private static readonly ErrorCode[] Bodies = [ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType];
 
-    public static void MapOrders(this IEndpointRouteBuilder routes, Operations operations, OrdersApi orders, StockApi stock)
+    public static void MapOrders(
+        this IEndpointRouteBuilder routes,
+        Operations operations,
+        OrdersApi orders,
+        StockApi stock
+    )
     {
-        routes.Map("POST", "/v1/orders", operations.Endpoint("order_post", orders.PostAsync)).Described().WithName("placeOrder")
+        routes
+            .Map("POST", "/v1/orders", operations.Endpoint("order_post", orders.PostAsync))
+            .Described()
+            .WithName("placeOrder")
             .WithSummary("Place an order")
-            .WithDescription("The order's saga reserves the articles, takes the payment and creates the shipment, or undoes all of that.")
+            .WithDescription(
+                "The order's saga reserves the articles, takes the payment and creates the shipment, "
+                    + "or undoes all of that."
+            )
             .WithJsonBody(typeof(OrderBody), required: true)
             .WithIdempotencyBesideId()
-            .WithAnswer(StatusCodes.Status202Accepted, "The order is durable. From now on its saga runs to its end, also when nodes fail.", typeof(OrderView))
+            .WithAnswer(
+                StatusCodes.Status202Accepted,
+                "The order is durable. From now on its saga runs to its end, also when nodes fail.",
+                typeof(OrderView)
+            )
             .WithResponseHeader("Location", "The order.")
             .WithErrors([.. Calls, .. Bodies, ErrorCode.RegionNotFound]);
-        routes.Map("GET", "/v1/orders/{id}", operations.Endpoint("order_get", orders.GetAsync)).Described().WithName("getOrder")
-            .WithSummary("Get an order").WithDescription("The order with its saga.")
+        routes
+            .Map("GET", "/v1/orders/{id}", operations.Endpoint("order_get", orders.GetAsync))
+            .Described()
+            .WithName("getOrder")
+            .WithSummary("Get an order")
+            .WithDescription("The order with its saga.")
             .WithPath(OrdersApi.IdParameter, "The order.")
             .WithQuery(OrdersApi.WaitParameter, "Wait for the end of the order, at most this long: 0s to 60s.")
             .WithAnswer(StatusCodes.Status200OK, "The order.", typeof(OrderView))
             .WithErrors([.. Calls, ErrorCode.OrderNotFound]);
-        routes.Map("GET", "/v1/orders", operations.Endpoint("order_list", orders.ListAsync)).Described().WithName("listOrders")
-            .WithSummary("List orders").WithDescription("Running and ended orders, in no particular order.")
-            .WithQuery(OrdersApi.StatusParameter, "Only orders with this status: pending, compensating, stuck, completed, compensated or closedManually.")
-            .WithQuery(OrdersApi.LimitParameter, "Most orders of a page, 1 to 1000; 100 by default.", JsonSchemaType.Integer)
+        routes
+            .Map("GET", "/v1/orders", operations.Endpoint("order_list", orders.ListAsync))
+            .Described()
+            .WithName("listOrders")
+            .WithSummary("List orders")
+            .WithDescription("Running and ended orders, in no particular order.")
+            .WithQuery(
+                OrdersApi.StatusParameter,
+                "Only orders with this status: pending, compensating, stuck, completed, compensated or closedManually."
+            )
+            .WithQuery(
+                OrdersApi.LimitParameter,
+                "Most orders of a page, 1 to 1000; 100 by default.",
+                JsonSchemaType.Integer
+            )
             .WithQuery(OrdersApi.CursorParameter, "The previous page's cursor.")
-            .WithAnswer(StatusCodes.Status200OK, "A page. It can have fewer orders than the limit and still not be the last.", typeof(OrderPage))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "A page. It can have fewer orders than the limit and still not be the last.",
+                typeof(OrderPage)
+            )
             .WithErrors(Calls);
 
         routes.MapItem(
-            operations, "/v1/inventory/{name}", "Article", "inventory", "an article", ErrorCode.ArticleNotFound, stock.PutArticleAsync, stock.GetArticleAsync,
-            typeof(ArticleBody), typeof(ArticleView));
+            operations,
+            "/v1/inventory/{name}",
+            "Article",
+            "inventory",
+            "an article",
+            ErrorCode.ArticleNotFound,
+            stock.PutArticleAsync,
+            stock.GetArticleAsync,
+            typeof(ArticleBody),
+            typeof(ArticleView)
+        );
         routes.MapItem(
-            operations, "/v1/payments/accounts/{name}", "Account", "account", "an account", ErrorCode.AccountNotFound, stock.PutAccountAsync,
-            stock.GetAccountAsync, typeof(AccountBody), typeof(AccountView));
-        routes.Map("GET", "/v1/shipments/{name}", operations.Endpoint("shipment_get", stock.GetShipmentAsync)).Described().WithName("getShipment")
+            operations,
+            "/v1/payments/accounts/{name}",
+            "Account",
+            "account",
+            "an account",
+            ErrorCode.AccountNotFound,
+            stock.PutAccountAsync,
+            stock.GetAccountAsync,
+            typeof(AccountBody),
+            typeof(AccountView)
+        );
+        routes
+            .Map("GET", "/v1/shipments/{name}", operations.Endpoint("shipment_get", stock.GetShipmentAsync))
+            .Described()
+            .WithName("getShipment")
             .WithSummary("Get an order's shipment")
             .WithPath(StockApi.NameParameter, "The order.")
             .WithAnswer(StatusCodes.Status200OK, "The shipment.", typeof(ShipmentView))
@@ -54,27 +109,49 @@ internal static class OrderRoutes
     }
 
     private static void MapItem(
-        this IEndpointRouteBuilder routes, Operations operations, string path, string id, string metric, string what, ErrorCode absent, Operation put, Operation get, Type body, Type view)
+        this IEndpointRouteBuilder routes,
+        Operations operations,
+        string path,
+        string id,
+        string metric,
+        string what,
+        ErrorCode absent,
+        Operation put,
+        Operation get,
+        Type body,
+        Type view
+    )
     {
-        routes.Map("PUT", path, operations.Endpoint($"{metric}_put", put)).Described().WithName($"put{id}")
-            .WithSummary($"Set {what}").WithDescription($"Creates {what}, or replaces it.")
+        routes
+            .Map("PUT", path, operations.Endpoint($"{metric}_put", put))
+            .Described()
+            .WithName($"put{id}")
+            .WithSummary($"Set {what}")
+            .WithDescription($"Creates {what}, or replaces it.")
             .WithPath(StockApi.NameParameter, $"Its name: {NameRule}.")
             .WithJsonBody(body, required: true)
             .WithIdempotency()
             .WithAnswer(StatusCodes.Status201Created, "Created.", view)
             .WithAnswer(StatusCodes.Status200OK, "Replaced.", view)
             .WithErrors([.. Calls, .. Bodies]);
-        routes.Map("GET", path, operations.Endpoint($"{metric}_get", get)).Described().WithName($"get{id}")
-            .WithSummary($"Get {what}").WithDescription("Linearizable.")
+        routes
+            .Map("GET", path, operations.Endpoint($"{metric}_get", get))
+            .Described()
+            .WithName($"get{id}")
+            .WithSummary($"Get {what}")
+            .WithDescription("Linearizable.")
             .WithPath(StockApi.NameParameter, "Its name.")
             .WithAnswer(StatusCodes.Status200OK, "The current state.", view)
             .WithErrors([.. Calls, absent]);
     }
 
-    private static IEndpointConventionBuilder Map(this IEndpointRouteBuilder routes, string method, string path, RequestDelegate handle) =>
-        routes.MapMethods(path, [method], handle).WithMetadata(handle.Method);
+    private static IEndpointConventionBuilder Map(
+        this IEndpointRouteBuilder routes,
+        string method,
+        string path,
+        RequestDelegate handle
+    ) => routes.MapMethods(path, [method], handle).WithMetadata(handle.Method);
 
-    private static IEndpointConventionBuilder Described(this IEndpointConventionBuilder route) => route
-        .WithTags("Orders")
-        .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
+    private static IEndpointConventionBuilder Described(this IEndpointConventionBuilder route) =>
+        route.WithTags("Orders").WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
 }

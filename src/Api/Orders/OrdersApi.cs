@@ -32,8 +32,8 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// A repetition with the same id places no second order. If the client sends an <c>Idempotency-Key</c> but no id, the id is derived from the key.
-    /// With an id, the key has no effect.
+    /// A repetition with the same id places no second order. If the client sends an <c>Idempotency-Key</c> but no id,
+    /// the id is derived from the key. With an id, the key has no effect.
     /// </summary>
     public async ValueTask<Failure?> PostAsync(HttpContext context)
     {
@@ -43,19 +43,36 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
         var body = await JsonBody.ReadAsync(context, OrderBodyJson.Default.OrderBody, options.MaxRequestBytes);
         var input = OrderBinder.Bind(body);
         var region = KeyedSagas.RegionOf(sagas, body.Region, body.Id, key);
-        var (id, unknown) = body.Id is { } chosen ? (OrderBinder.CheckId(chosen), null)
-            : key is null ? (SagaId.In(region, $"order-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16))}"), null)
-            : await KeyedSagas.FindIdAsync(sagas, key, form => SagaId.In(region, IdOf(form)), timeout, context.RequestAborted);
+        var (id, unknown) =
+            body.Id is { } chosen ? (OrderBinder.CheckId(chosen), null)
+            : key is null
+                ? (SagaId.In(region, $"order-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16))}"), null)
+            : await KeyedSagas.FindIdAsync(
+                sagas,
+                key,
+                form => SagaId.In(region, IdOf(form)),
+                timeout,
+                context.RequestAborted
+            );
         if (unknown is not null)
             return unknown;
-        var start = new SagaStart(id, Definition, Version, JsonSerializer.SerializeToUtf8Bytes(input, OrderJson.Default.OrderInput)) { IsSameOnAnyVersion = true };
+        var start = new SagaStart(
+            id,
+            Definition,
+            Version,
+            JsonSerializer.SerializeToUtf8Bytes(input, OrderJson.Default.OrderInput)
+        )
+        {
+            IsSameOnAnyVersion = true,
+        };
         var answer = await sagas.StartAsync(start, timeout, context.RequestAborted);
         if (answer.Failure is { Code: ErrorCode.IdempotencyMismatch } taken)
         {
             return taken with
             {
                 Detail = body.Id is null
-                    ? $"The {IdempotencyKey.Header} has already placed an order with other content. Use a new key for a new order."
+                    ? $"The {IdempotencyKey.Header} has already placed an order with other content. "
+                        + "Use a new key for a new order."
                     : $"The id '{id}' belongs to an order with other content, or to another saga. Choose another id.",
             };
         }
@@ -78,7 +95,11 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
         IdempotencyKey.Refuse(context.Request.Headers, "reads change nothing.");
         if (!SagaId.IsValid(id))
             return NotFound(id);
-        var answer = await stop.WaitAsync(wait, (most, ending) => sagas.FindAsync(id, most, timeout, ending), context.RequestAborted);
+        var answer = await stop.WaitAsync(
+            wait,
+            (most, ending) => sagas.FindAsync(id, most, timeout, ending),
+            context.RequestAborted
+        );
         if (answer is { Failure.Code: ErrorCode.SagaNotFound } or { Saga.Summary.Definition: not Definition })
             return NotFound(id);
         if (answer.Failure is not null)
@@ -93,7 +114,11 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
         var query = QueryParameters.Read(context, StatusParameter, LimitParameter, CursorParameter);
         IReadOnlyList<string> statuses = [];
         if (query.Text(StatusParameter) is { } status)
-            statuses = OrderStatus.Find(status) ?? throw BadInput.Request($"The query parameter '{StatusParameter}' is '{QueryParameters.Shorten(status)}'; it must be one of {OrderStatus.Names}.");
+            statuses = OrderStatus.Find(status)
+                ?? throw BadInput.Request(
+                    $"The query parameter '{StatusParameter}' is '{QueryParameters.Shorten(status)}'; "
+                        + $"it must be one of {OrderStatus.Names}."
+                );
         var page = await sagas.ListAsync(
             new SagaQuery
             {
@@ -103,18 +128,25 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
                 Cursor = query.Text(CursorParameter),
             },
             KeyRequest.ReadTimeout(context.Request.Headers),
-            context.RequestAborted);
+            context.RequestAborted
+        );
         if (page.Failure is not null)
             return page.Failure;
-        await context.Response.WriteAsJsonAsync(new OrderPage([.. page.Items.Select(OrderItem.Of)], page.Cursor), context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            new OrderPage([.. page.Items.Select(OrderItem.Of)], page.Cursor),
+            context.RequestAborted
+        );
         return null;
     }
 
     private static TimeSpan ReadWait(QueryParameters query) =>
-        query.Text(WaitParameter) is { } text ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait) : TimeSpan.Zero;
+        query.Text(WaitParameter) is { } text
+            ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
+            : TimeSpan.Zero;
 
     private static string IdOf(string idempotencyKey) =>
         $"order-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes($"POST /v1/orders {idempotencyKey}")).AsSpan(0, 16))}";
 
-    private static Failure NotFound(string id) => Failure.NotApplied(ErrorCode.OrderNotFound, $"There is no order '{QueryParameters.Shorten(id)}'.");
+    private static Failure NotFound(string id) =>
+        Failure.NotApplied(ErrorCode.OrderNotFound, $"There is no order '{QueryParameters.Shorten(id)}'.");
 }

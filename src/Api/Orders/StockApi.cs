@@ -15,18 +15,38 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
 {
     public const string NameParameter = "name";
 
-    public ValueTask<Failure?> PutArticleAsync(HttpContext context) => PutAsync(
-        context, "PUT /v1/inventory", ErrorCode.InvalidRequest, OrderBodyJson.Default.ArticleBody, (body, sku) => body.Bind(sku), store.SetArticleAsync, ArticleView.Of, "/v1/inventory/");
+    public ValueTask<Failure?> PutArticleAsync(HttpContext context) =>
+        PutAsync(
+            context,
+            "PUT /v1/inventory",
+            ErrorCode.InvalidRequest,
+            OrderBodyJson.Default.ArticleBody,
+            (body, sku) => body.Bind(sku),
+            store.SetArticleAsync,
+            ArticleView.Of,
+            "/v1/inventory/"
+        );
 
-    public ValueTask<Failure?> GetArticleAsync(HttpContext context) => GetAsync(context, ErrorCode.ArticleNotFound, store.FindArticleAsync, ArticleView.Of);
+    public ValueTask<Failure?> GetArticleAsync(HttpContext context) =>
+        GetAsync(context, ErrorCode.ArticleNotFound, store.FindArticleAsync, ArticleView.Of);
 
-    public ValueTask<Failure?> PutAccountAsync(HttpContext context) => PutAsync(
-        context, "PUT /v1/payments/accounts", ErrorCode.InvalidRequest, OrderBodyJson.Default.AccountBody, (body, id) => body.Bind(id), store.SetAccountAsync,
-        AccountView.Of, "/v1/payments/accounts/");
+    public ValueTask<Failure?> PutAccountAsync(HttpContext context) =>
+        PutAsync(
+            context,
+            "PUT /v1/payments/accounts",
+            ErrorCode.InvalidRequest,
+            OrderBodyJson.Default.AccountBody,
+            (body, id) => body.Bind(id),
+            store.SetAccountAsync,
+            AccountView.Of,
+            "/v1/payments/accounts/"
+        );
 
-    public ValueTask<Failure?> GetAccountAsync(HttpContext context) => GetAsync(context, ErrorCode.AccountNotFound, store.FindAccountAsync, AccountView.Of);
+    public ValueTask<Failure?> GetAccountAsync(HttpContext context) =>
+        GetAsync(context, ErrorCode.AccountNotFound, store.FindAccountAsync, AccountView.Of);
 
-    public ValueTask<Failure?> GetShipmentAsync(HttpContext context) => GetAsync(context, ErrorCode.ShipmentNotFound, store.FindShipmentAsync, ShipmentView.Of);
+    public ValueTask<Failure?> GetShipmentAsync(HttpContext context) =>
+        GetAsync(context, ErrorCode.ShipmentNotFound, store.FindShipmentAsync, ShipmentView.Of);
 
     private async ValueTask<Failure?> PutAsync<TBody, T, TView>(
         HttpContext context,
@@ -36,7 +56,8 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
         Func<TBody, string, T> bind,
         Func<T, IdempotencyStamp?, TimeSpan, CancellationToken, Task<OrderAnswer<T>>> set,
         Func<T, TView> view,
-        string root)
+        string root
+    )
         where TBody : class
         where T : class
     {
@@ -59,7 +80,11 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
     }
 
     private static async ValueTask<Failure?> GetAsync<T, TView>(
-        HttpContext context, ErrorCode absent, Func<string, TimeSpan, CancellationToken, Task<OrderAnswer<T>>> find, Func<T, TView> view)
+        HttpContext context,
+        ErrorCode absent,
+        Func<string, TimeSpan, CancellationToken, Task<OrderAnswer<T>>> find,
+        Func<T, TView> view
+    )
         where T : class
     {
         QueryParameters.Read(context);
@@ -79,7 +104,10 @@ internal sealed class StockApi(IOrderStore store, ApiOptions options)
         name = (string?)context.Request.RouteValues[NameParameter] ?? "";
         return OrderBinder.IsName(name) || (otherwise == ErrorCode.ShipmentNotFound && SagaId.IsValid(name))
             ? null
-            : Failure.NotApplied(otherwise, $"'{QueryParameters.Shorten(name)}' is not a valid name; "
-                + $"it must be 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -.");
+            : Failure.NotApplied(
+                otherwise,
+                $"'{QueryParameters.Shorten(name)}' is not a valid name; "
+                    + $"it must be 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -."
+            );
     }
 }

@@ -18,9 +18,11 @@ public sealed record ArticleBody
     internal Article Bind(string sku)
     {
         if (Available is not (>= 0 and <= OrderLimits.MaxAvailable))
-            throw BadInput.Request($"The JSON body is wrong at $.available: it is "
-                + $"{Available?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "missing"}; it must be a whole number from 0 to "
-                + $"{OrderLimits.MaxAvailable}.");
+            throw BadInput.Request(
+                "The JSON body is wrong at $.available: "
+                    + $"it is {Available?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "missing"}; "
+                    + $"it must be a whole number from 0 to {OrderLimits.MaxAvailable}."
+            );
         return new Article(sku, Available.Value, MoneyBinder.Bind("price", Price));
     }
 }
@@ -48,7 +50,9 @@ internal static class MoneyBinder
         };
         return Money.TryParse(text, out var money)
             ? money
-            : throw BadInput.Request($"The JSON body is wrong at $.{member}: it is "
-                + $"{(text is null ? "missing, or neither a string nor a number" : $"'{QueryParameters.Shorten(text)}'")}; it must be {Money.Syntax}.");
+            : throw BadInput.Request(
+                $"The JSON body is wrong at $.{member}: it is "
+                    + $"{(text is null ? "missing, or neither a string nor a number" : $"'{QueryParameters.Shorten(text)}'")}; it must be {Money.Syntax}."
+            );
     }
 }

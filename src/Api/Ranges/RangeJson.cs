@@ -6,7 +6,8 @@ namespace GrainDb.Api.Ranges;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(SplitBody))]
 [JsonSerializable(typeof(TransferLeaderBody))]
 internal sealed partial class RangeJson : JsonSerializerContext;

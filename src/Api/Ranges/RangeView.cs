@@ -13,13 +13,16 @@ namespace GrainDb.Api.Ranges;
 /// <summary>A voter.</summary>
 public sealed record VoterView(string Node, Guid Id)
 {
-    internal static IReadOnlyList<VoterView> Of(ReplicaDescriptor[] replicas) => [.. replicas.Select(replica => new VoterView(replica.Node, replica.Id))];
+    internal static IReadOnlyList<VoterView> Of(ReplicaDescriptor[] replicas) =>
+        [.. replicas.Select(replica => new VoterView(replica.Node, replica.Id))];
 }
 
 /// <summary>The voters of a range's log.</summary>
 public sealed record ConfigurationView
 {
-    [Description("Whether the set of voters is changing. A commit then needs a majority of voters and a majority of outgoing.")]
+    [Description(
+        "Whether the set of voters is changing. A commit then needs a majority of voters and a majority of outgoing."
+    )]
     public required bool Joint { get; init; }
 
     [Description("The voters; while joint, the new ones.")]
@@ -28,12 +31,15 @@ public sealed record ConfigurationView
     [Description("While joint, the old voters; else empty.")]
     public required IReadOnlyList<VoterView> Outgoing { get; init; }
 
-    internal static ConfigurationView? Of(RangeConfiguration? configuration) => configuration is null ? null : new()
-    {
-        Joint = configuration.IsJoint,
-        Voters = VoterView.Of(configuration.Voters),
-        Outgoing = VoterView.Of(configuration.Outgoing),
-    };
+    internal static ConfigurationView? Of(RangeConfiguration? configuration) =>
+        configuration is null
+            ? null
+            : new()
+            {
+                Joint = configuration.IsJoint,
+                Voters = VoterView.Of(configuration.Voters),
+                Outgoing = VoterView.Of(configuration.Outgoing),
+            };
 }
 
 /// <summary>A transaction that keeps keys of a range locked until its anchor answers.</summary>
@@ -45,7 +51,13 @@ public sealed record ConfigurationView
 public sealed record UndecidedView(string Id, long AgeMs, long Anchor, string? AnchorRegion, bool AnchorReachable)
 {
     internal static UndecidedView Of(UndecidedTransaction transaction) =>
-        new(transaction.Id.ToString(), (long)transaction.Age.TotalMilliseconds, transaction.Anchor.Value, transaction.AnchorRegion, transaction.IsAnchorReachable);
+        new(
+            transaction.Id.ToString(),
+            (long)transaction.Age.TotalMilliseconds,
+            transaction.Anchor.Value,
+            transaction.AnchorRegion,
+            transaction.IsAnchorReachable
+        );
 }
 
 /// <summary>One range.</summary>
@@ -58,7 +70,10 @@ public sealed record RangeView
     [Description("strong or eventual. An eventual partition has no leader, epoch, GC threshold or configuration.")]
     public required string Family { get; init; }
 
-    [Description("First routing key, if it is UTF-8; empty for the first range. Under hash partitioning, routing keys begin with 8 bytes of hash.")]
+    [Description(
+        "First routing key, if it is UTF-8; empty for the first range. "
+            + "Under hash partitioning, routing keys begin with 8 bytes of hash."
+    )]
     public string? Start { get; init; }
 
     [Description("First routing key as base64url, if it is not UTF-8.")]
@@ -85,7 +100,10 @@ public sealed record RangeView
     [Description("Requests per second, as a decaying average.")]
     public required double Rate { get; init; }
 
-    [Description("The key with the most requests, if it is UTF-8. A range whose requests are mostly for one key is not split by itself. Null when there were few requests.")]
+    [Description(
+        "The key with the most requests, if it is UTF-8. "
+            + "A range whose requests are mostly for one key is not split by itself. Null when there were few requests."
+    )]
     public string? HotKey { get; init; }
 
     [Description("The same as base64url, if it is not UTF-8.")]
@@ -94,7 +112,9 @@ public sealed record RangeView
     [Description("The part of the range's requests that the hot key has, as sampled: 0 to 1.")]
     public double? HotKeyShare { get; init; }
 
-    [Description("The 20 oldest transactions that have been prepared for more than a second. Absent if there are none.")]
+    [Description(
+        "The 20 oldest transactions that have been prepared for more than a second. Absent if there are none."
+    )]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<UndecidedView>? Undecided { get; init; }
 
@@ -130,19 +150,34 @@ public sealed record RangeView
             Undecided = status.Undecided?.Select(UndecidedView.Of).ToList(),
             GcThreshold = status.Family == KeyspaceFamily.Strong ? status.GcThreshold.ToString() : null,
             Configuration = ConfigurationView.Of(status.Configuration),
-            Replicas = [.. status.Replicas.Select(replica => status.Family == KeyspaceFamily.Eventual ? ReplicaView.Of(replica) with { Role = null } : ReplicaView.Of(replica))],
+            Replicas =
+            [
+                .. status.Replicas.Select(replica =>
+                    status.Family == KeyspaceFamily.Eventual
+                        ? ReplicaView.Of(replica) with
+                        {
+                            Role = null,
+                        }
+                        : ReplicaView.Of(replica)
+                ),
+            ],
         };
     }
 
-    private static string? TextOf(byte[]? key) => key is not null && Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : null;
+    private static string? TextOf(byte[]? key) =>
+        key is not null && Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : null;
 
-    private static string? Base64Of(byte[]? key) => key is not null && !Utf8.IsValid(key) ? Base64Url.EncodeToString(key) : null;
+    private static string? Base64Of(byte[]? key) =>
+        key is not null && !Utf8.IsValid(key) ? Base64Url.EncodeToString(key) : null;
 }
 
 /// <summary>Ranges by id.</summary>
 /// <param name="Ranges">The ranges.</param>
 public sealed record RangeList(IReadOnlyList<RangeView> Ranges)
 {
-    [Description("Keyspaces of these ranges that ask for fewer than three replicas, though there are three nodes. Raise their replicationFactor if that was not wanted.")]
+    [Description(
+        "Keyspaces of these ranges that ask for fewer than three replicas, though there are three nodes. "
+            + "Raise their replicationFactor if that was not wanted."
+    )]
     public IReadOnlyList<string>? KeyspacesWithFewReplicas { get; init; }
 }

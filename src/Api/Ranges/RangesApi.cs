@@ -23,9 +23,13 @@ public sealed record TransferLeaderBody
     public string? Node { get; init; }
 
     /// <summary>Checks the body and returns the node's name.</summary>
-    internal string Bind() => RingLimits.IsNodeName(Node)
-        ? Node!
-        : throw BadInput.Request($"The JSON body is wrong at $.node: it is '{QueryParameters.Shorten(Node ?? "null")}'; a node name is {RingLimits.NameRule}.");
+    internal string Bind() =>
+        RingLimits.IsNodeName(Node)
+            ? Node!
+            : throw BadInput.Request(
+                $"The JSON body is wrong at $.node: it is '{QueryParameters.Shorten(Node ?? "null")}'; "
+                    + $"a node name is {RingLimits.NameRule}."
+            );
 }
 
 /// <summary>A change of leadership that has begun.</summary>
@@ -70,8 +74,16 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
             KeyAddress.CheckKeyspace(keyspace);
         using var deadline = Deadline.Start(context);
         var ranges = await cluster.GetRangesAsync(keyspace, query.Flag("unhealthy"), deadline.Token);
-        string[] few = [.. ranges.Where(range => range.HasFewReplicas).Select(range => range.Descriptor.Keyspace).Distinct(StringComparer.Ordinal)];
-        return TypedResults.Ok(new RangeList([.. ranges.Select(RangeView.Of)]) { KeyspacesWithFewReplicas = few is [] ? null : few });
+        string[] few =
+        [
+            .. ranges
+                .Where(range => range.HasFewReplicas)
+                .Select(range => range.Descriptor.Keyspace)
+                .Distinct(StringComparer.Ordinal),
+        ];
+        return TypedResults.Ok(
+            new RangeList([.. ranges.Select(RangeView.Of)]) { KeyspacesWithFewReplicas = few is [] ? null : few }
+        );
     }
 
     public async Task<Ok<RangeView>> GetAsync(string id, HttpContext context)
@@ -94,10 +106,15 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
     {
         QueryParameters.Read(context);
         var range = Parse(id);
-        var node = (await JsonBody.ReadAsync(context, RangeJson.Default.TransferLeaderBody, options.MaxRequestBytes)).Bind();
+        var node = (
+            await JsonBody.ReadAsync(context, RangeJson.Default.TransferLeaderBody, options.MaxRequestBytes)
+        ).Bind();
         using var deadline = Deadline.Start(context);
         await cluster.TransferLeaderAsync(range, node, deadline.Token);
-        return TypedResults.Accepted($"/v1/ranges/{range}", new LeaderTransfer("transferLeader", "running", range.Value, node));
+        return TypedResults.Accepted(
+            $"/v1/ranges/{range}",
+            new LeaderTransfer("transferLeader", "running", range.Value, node)
+        );
     }
 
     public async Task<Accepted<RangeSplitView>> SplitAsync(string id, HttpContext context)
@@ -117,19 +134,28 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
         using var deadline = Deadline.StartLong(context);
         var split = await cluster.SplitAsync(range, key, deadline.Token);
         var operation = OperationView.IdOfSplit(split.Id);
-        return TypedResults.Accepted($"/v1/operations/{operation}", new RangeSplitView(operation, OperationKind.Split, OperationState.Done, range.Value, split.Id.Value));
+        return TypedResults.Accepted(
+            $"/v1/operations/{operation}",
+            new RangeSplitView(operation, OperationKind.Split, OperationState.Done, range.Value, split.Id.Value)
+        );
     }
 
     public async Task<Accepted<RangeRepair>> RepairAsync(string id, HttpContext context)
     {
         QueryParameters.Read(context);
         var range = Parse(id);
-        return await eventual.RepairAsync(range, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted) is { } failure
+        return
+            await eventual.RepairAsync(range, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted)
+                is { } failure
             ? throw new GrainDbException(failure)
             : TypedResults.Accepted($"/v1/ranges/{range}", new RangeRepair("repair", "running", range.Value));
     }
 
-    private static RangeId Parse(string id) => long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
-        ? new RangeId(value)
-        : throw BadInput.Of(ErrorCode.RangeNotFound, $"There is no range '{QueryParameters.Shorten(id)}'; the id of a range is a number.");
+    private static RangeId Parse(string id) =>
+        long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+            ? new RangeId(value)
+            : throw BadInput.Of(
+                ErrorCode.RangeNotFound,
+                $"There is no range '{QueryParameters.Shorten(id)}'; the id of a range is a number."
+            );
 }

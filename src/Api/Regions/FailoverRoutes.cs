@@ -11,14 +11,39 @@ namespace GrainDb.Api.Regions;
 internal static class FailoverRoutes
 {
     public static void MapFailover(this IEndpointRouteBuilder routes, FailoverApi api) =>
-        routes.MapPost("/v1/regions/{name}/failover", api.FailOverAsync).WithName("failOver").WithTags("Regions").WithSummary("Fail a region over")
+        routes
+            .MapPost("/v1/regions/{name}/failover", api.FailOverAsync)
+            .WithName("failOver")
+            .WithTags("Regions")
+            .WithSummary("Fail a region over")
             .Needs(Permission.Admin)
-            .WithDescription("Gives the strong ranges of a region another home. A planned failover loses nothing. A forced one loses every write after acceptLossAfter.")
+            .WithDescription(
+                "Gives the strong ranges of a region another home. A planned failover loses nothing. "
+                    + "A forced one loses every write after acceptLossAfter."
+            )
             .WithPath("name", "The old home.")
-            .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the request, not of the operation: 60s by default and at most.")
+            .WithHeader(
+                KeyRequest.TimeoutHeader,
+                "Time limit of the request, not of the operation: 60s by default and at most."
+            )
             .WithJsonBody(typeof(FailoverBody), required: true)
-            .WithAnswer(StatusCodes.Status200OK, "The preview of a forced failover. Nothing was done.", typeof(FailoverPreviewView))
-            .WithAnswer(StatusCodes.Status202Accepted, "The operation; GET its Location for progress.", typeof(OperationView))
-            .WithErrors(ErrorCode.RegionNotFound, ErrorCode.KeyspaceNotFound, ErrorCode.PlanOutdated, ErrorCode.RegionUnreachable, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown)
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The preview of a forced failover. Nothing was done.",
+                typeof(FailoverPreviewView)
+            )
+            .WithAnswer(
+                StatusCodes.Status202Accepted,
+                "The operation; GET its Location for progress.",
+                typeof(OperationView)
+            )
+            .WithErrors(
+                ErrorCode.RegionNotFound,
+                ErrorCode.KeyspaceNotFound,
+                ErrorCode.PlanOutdated,
+                ErrorCode.RegionUnreachable,
+                ErrorCode.Unavailable,
+                ErrorCode.OutcomeUnknown
+            )
             .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
 }

@@ -12,16 +12,23 @@ namespace GrainDb.Api.Regions;
 /// <summary>The route that shows the regions.</summary>
 internal sealed class RegionsApi(IRegions regions)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/v1/regions", (Delegate)ListAsync).WithTags("Regions").WithName("listRegions").WithSummary("List regions")
-        .WithDescription("As the node that answers sees them. It also answers while its region is cut off.")
-        .WithHeader(KeyRequest.TimeoutHeader, "Budget, 10s by default, 60s at most.")
-        .WithAnswer(StatusCodes.Status200OK, "The regions, in the order in which they joined.", typeof(RegionList))
-        .WithErrors(ErrorCode.Unavailable);
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes
+            .MapGet("/v1/regions", (Delegate)ListAsync)
+            .WithTags("Regions")
+            .WithName("listRegions")
+            .WithSummary("List regions")
+            .WithDescription("As the node that answers sees them. It also answers while its region is cut off.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Budget, 10s by default, 60s at most.")
+            .WithAnswer(StatusCodes.Status200OK, "The regions, in the order in which they joined.", typeof(RegionList))
+            .WithErrors(ErrorCode.Unavailable);
 
     private async Task<Ok<RegionList>> ListAsync(HttpContext context)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
-        return TypedResults.Ok(new RegionList([.. (await regions.GetRegionsAsync(deadline.Token)).Select(RegionStatusView.Of)]));
+        return TypedResults.Ok(
+            new RegionList([.. (await regions.GetRegionsAsync(deadline.Token)).Select(RegionStatusView.Of)])
+        );
     }
 }

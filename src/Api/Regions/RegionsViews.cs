@@ -34,17 +34,18 @@ public sealed record RegionStatusView
     [Description("The readers in this region, by the home of their ranges.")]
     public required IReadOnlyList<ReaderLagView> Readers { get; init; }
 
-    internal static RegionStatusView Of(RegionStatus region) => new()
-    {
-        Name = region.Name,
-        Nodes = region.Nodes,
-        Reachable = region.IsReachable,
-        IsWitness = region.IsWitness,
-        IsOwn = region.IsOwn,
-        CanFailOver = region.WhyNoFailover is null,
-        WhyNot = region.WhyNoFailover,
-        Readers = [.. region.Readers.Select(ReaderLagView.Of)],
-    };
+    internal static RegionStatusView Of(RegionStatus region) =>
+        new()
+        {
+            Name = region.Name,
+            Nodes = region.Nodes,
+            Reachable = region.IsReachable,
+            IsWitness = region.IsWitness,
+            IsOwn = region.IsOwn,
+            CanFailOver = region.WhyNoFailover is null,
+            WhyNot = region.WhyNoFailover,
+            Readers = [.. region.Readers.Select(ReaderLagView.Of)],
+        };
 }
 
 /// <summary>How far the readers of one region are behind one home.</summary>
@@ -62,15 +63,18 @@ public sealed record ReaderLagView
     [Description("Committed records that the readers have not applied; null if a leader or a reader does not answer.")]
     public required long? LagRecords { get; init; }
 
-    [Description("The newest snapshot that all these readers can serve; null if one of them has none, or does not answer.")]
+    [Description(
+        "The newest snapshot that all these readers can serve; null if one of them has none, or does not answer."
+    )]
     public required string? UpTo { get; init; }
 
-    internal static ReaderLagView Of(ReaderLag lag) => new()
-    {
-        From = lag.From,
-        Ranges = lag.Ranges,
-        LagMs = (long?)lag.Age?.TotalMilliseconds,
-        LagRecords = lag.Records,
-        UpTo = lag.UpTo.IsZero ? null : lag.UpTo.ToString(),
-    };
+    internal static ReaderLagView Of(ReaderLag lag) =>
+        new()
+        {
+            From = lag.From,
+            Ranges = lag.Ranges,
+            LagMs = (long?)lag.Age?.TotalMilliseconds,
+            LagRecords = lag.Records,
+            UpTo = lag.UpTo.IsZero ? null : lag.UpTo.ToString(),
+        };
 }

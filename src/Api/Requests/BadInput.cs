@@ -2,7 +2,10 @@ using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Api.Requests;
 
-/// <summary>Creates exceptions for invalid requests. Parsers throw them, because they are rare and end the request. Later failures are results.</summary>
+/// <summary>
+/// Creates exceptions for invalid requests. Parsers throw them, because they are rare and end the request. Later
+/// failures are results.
+/// </summary>
 internal static class BadInput
 {
     public static GrainDbException Request(string detail) => Of(ErrorCode.InvalidRequest, detail);

@@ -5,14 +5,17 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Reads a request body of limited size into one array. Refuses a too large Content-Length without reading. The caller then continues in the thread pool.
+/// Reads a request body of limited size into one array. Refuses a too large Content-Length without reading. The caller
+/// then continues in the thread pool.
 /// </summary>
 internal static class BodyReader
 {
     /// <summary>Size of the first array for a body without Content-Length. It doubles up to the limit.</summary>
     private const int FirstGuess = 4096;
 
-    /// <exception cref="GrainDbException"><paramref name="tooLarge"/>: the body is longer than <paramref name="limit"/>.</exception>
+    /// <exception cref="GrainDbException">
+    /// <paramref name="tooLarge"/>: the body is longer than <paramref name="limit"/>.
+    /// </exception>
     public static ValueTask<byte[]> ReadAsync(HttpContext context, int limit, ErrorCode tooLarge)
     {
         var announced = context.Request.ContentLength;
@@ -80,15 +83,21 @@ internal static class BodyReader
     {
         if (filled + more <= bytes.Length)
             return;
-        var size = Math.Min(limit, Math.Max(Math.Max(FirstGuess, filled + more), (int)Math.Min(bytes.Length * 2L, limit)));
+        var size = Math.Min(
+            limit,
+            Math.Max(Math.Max(FirstGuess, filled + more), (int)Math.Min(bytes.Length * 2L, limit))
+        );
         Array.Resize(ref bytes, Math.Max(size, filled + more));
     }
 
     private static GrainDbException TooLarge(ErrorCode code, int limit, long? announced)
     {
         var what = code == ErrorCode.ValueTooLarge ? "The value" : "The body";
-        return BadInput.Of(code, announced is { } length
-            ? $"{what} has {length} bytes; the limit is {limit}."
-            : $"{what} has more than {limit} bytes, which is the limit.");
+        return BadInput.Of(
+            code,
+            announced is { } length
+                ? $"{what} has {length} bytes; the limit is {limit}."
+                : $"{what} has more than {limit} bytes, which is the limit."
+        );
     }
 }

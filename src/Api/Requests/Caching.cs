@@ -4,15 +4,17 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Values of <c>Cache-Control</c> (RFC 9111). A cache can keep an answer without this header as long as it likes (section 4.2.2), so every answer to a GET has
-/// one. By default it forbids storing.
+/// Values of <c>Cache-Control</c> (RFC 9111). A cache can keep an answer without this header as long as it likes
+/// (section 4.2.2), so every answer to a GET has one. By default it forbids storing.
 /// </summary>
 internal static class Caching
 {
     /// <summary>For answers that change.</summary>
     public const string NotStored = "no-store";
 
-    /// <summary>For answers that change and have an ETag. A cache can store them, but must revalidate them before each use.</summary>
+    /// <summary>
+    /// For answers that change and have an ETag. A cache can store them, but must revalidate them before each use.
+    /// </summary>
     public const string Revalidated = "no-cache";
 
     /// <summary>For documents that only change with a new version of the program.</summary>

@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace GrainDb.Api.Requests;
 
-/// <summary>Parses and formats durations: a whole number and a unit, like <c>500ms</c>, <c>60s</c>, <c>15m</c>, <c>1h</c>, <c>7d</c>.</summary>
+/// <summary>
+/// Parses and formats durations: a whole number and a unit, like <c>500ms</c>, <c>60s</c>, <c>15m</c>, <c>1h</c>,
+/// <c>7d</c>.
+/// </summary>
 internal static class Duration
 {
     private static readonly (string Unit, long Ticks)[] Units =
@@ -15,15 +18,22 @@ internal static class Duration
         ("d", TimeSpan.TicksPerDay),
     ];
 
-    public static TimeSpan Read(string name, string text, TimeSpan least, TimeSpan most) => TryParse(text, out var duration) && duration >= least && duration <= most
-        ? duration
-        : throw BadInput.Request($"{name} is '{QueryParameters.Shorten(text)}'; it must be from {Format(least)} to {Format(most)}, a whole number with its unit.");
+    public static TimeSpan Read(string name, string text, TimeSpan least, TimeSpan most) =>
+        TryParse(text, out var duration) && duration >= least && duration <= most
+            ? duration
+            : throw BadInput.Request(
+                $"{name} is '{QueryParameters.Shorten(text)}'; "
+                    + $"it must be from {Format(least)} to {Format(most)}, a whole number with its unit."
+            );
 
     public static bool TryParse([NotNullWhen(true)] string? text, out TimeSpan duration)
     {
         duration = default;
         var digits = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
-        if (digits <= 0 || !long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out var count))
+        if (
+            digits <= 0
+            || !long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+        )
             return false;
         foreach (var (unit, ticks) in Units)
         {

@@ -12,10 +12,11 @@ internal static class Headers
         headers.TryGetValue(name, out var values) ? Single(values, name) : null;
 
     /// <inheritdoc cref="Single(IHeaderDictionary, string)"/>
-    public static string? Single(StringValues values, string name) => values.Count switch
-    {
-        0 => null,
-        1 => values[0],
-        _ => throw BadInput.Request($"The header {name} is given {values.Count} times; give it once."),
-    };
+    public static string? Single(StringValues values, string name) =>
+        values.Count switch
+        {
+            0 => null,
+            1 => values[0],
+            _ => throw BadInput.Request($"The header {name} is given {values.Count} times; give it once."),
+        };
 }

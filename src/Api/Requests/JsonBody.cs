@@ -6,8 +6,9 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Reads JSON request bodies. Errors name the place in the body. Names are camelCase. Unknown and repeated members are errors, because ignoring them would
-/// ignore what the client wanted. Each folder has its own serializer context with these rules.
+/// Reads JSON request bodies. Errors name the place in the body. Names are camelCase. Unknown and repeated members are
+/// errors, because ignoring them would ignore what the client wanted. Each folder has its own serializer context with
+/// these rules.
 /// </summary>
 internal static class JsonBody
 {
@@ -47,7 +48,8 @@ internal static class JsonBody
             throw BadInput.Request("The body is empty; it must be a JSON object.");
         try
         {
-            return JsonSerializer.Deserialize(json, type) ?? throw BadInput.Request("The body is null; it must be a JSON object.");
+            return JsonSerializer.Deserialize(json, type)
+                ?? throw BadInput.Request("The body is null; it must be a JSON object.");
         }
         catch (JsonException exception)
         {
@@ -55,26 +57,34 @@ internal static class JsonBody
         }
     }
 
-    /// <summary>Whether a media type is JSON: <c>application/json</c> or any <c>+json</c>, with or without parameters.</summary>
+    /// <summary>
+    /// Whether a media type is JSON: <c>application/json</c> or any <c>+json</c>, with or without parameters.
+    /// </summary>
     public static bool IsJson(ReadOnlySpan<char> mediaType)
     {
         var semicolon = mediaType.IndexOf(';');
         var essence = (semicolon < 0 ? mediaType : mediaType[..semicolon]).Trim();
-        return essence.Equals("application/json", StringComparison.OrdinalIgnoreCase) || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
+        return essence.Equals("application/json", StringComparison.OrdinalIgnoreCase)
+            || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
     }
 
-    // Refuse other types, even if the body is JSON. A foreign web page can post forms and text/plain without a preflight request, and a node on loopback must
-    // not act on them.
+    // Refuse other types, even if the body is JSON. A foreign web page can post forms and text/plain without a
+    // preflight request, and a node on loopback must not act on them.
     private static void RequireJson(string? contentType)
     {
         if (!string.IsNullOrEmpty(contentType) && !IsJson(contentType))
-            throw BadInput.Of(ErrorCode.UnsupportedMediaType, $"The body is '{QueryParameters.Shorten(contentType)}'; it must be application/json.");
+            throw BadInput.Of(
+                ErrorCode.UnsupportedMediaType,
+                $"The body is '{QueryParameters.Shorten(contentType)}'; it must be application/json."
+            );
     }
 
     private static string Describe(JsonException exception, JsonTypeInfo type)
     {
         // The reader counts lines and bytes from 0, editors from 1. An unknown or repeated member has no position.
-        var where = exception.LineNumber is { } line ? $"{exception.Path ?? "$"}, line {line + 1}, byte {exception.BytePositionInLine + 1}" : exception.Path ?? "$";
+        var where = exception.LineNumber is { } line
+            ? $"{exception.Path ?? "$"}, line {line + 1}, byte {exception.BytePositionInLine + 1}"
+            : exception.Path ?? "$";
         return $"The JSON body is wrong at {where}: {JsonProblem.Describe(exception, type)}";
     }
 }

@@ -5,22 +5,28 @@ using System.Text.Json;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Writes ASCII as a JSON string, with the same escapes as <see cref="JsonValues.WriterOptions"/>. It copies the text between two escapes at once, while the
-/// framework's encoder handles each character by itself after the first escape.
+/// Writes ASCII as a JSON string, with the same escapes as <see cref="JsonValues.WriterOptions"/>. It copies the text
+/// between two escapes at once, while the framework's encoder handles each character by itself after the first escape.
 /// </summary>
 internal static class JsonText
 {
     private const int LongestEscape = 6;
     private const int BytesOnStack = 1024;
 
-    private static readonly SearchValues<byte> Escaped = SearchValues.Create([.. Enumerable.Range(0, ' ').Select(code => (byte)code), (byte)'"', (byte)'\\', 0x7F]);
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+        .. Enumerable.Range(0, ' ').Select(code => (byte)code),
+        (byte)'"',
+        (byte)'\\',
+        0x7F,
+    ]);
 
     public static void Write(Utf8JsonWriter writer, ReadOnlySpan<byte> name, ReadOnlySpan<byte> ascii)
     {
         writer.WritePropertyName(name);
         var most = 2 + ascii.Length + ((LongestEscape - 1) * CountEscapes(ascii));
         byte[]? rented = null;
-        Span<byte> text = most <= BytesOnStack ? stackalloc byte[BytesOnStack] : (rented = ArrayPool<byte>.Shared.Rent(most));
+        Span<byte> text =
+            most <= BytesOnStack ? stackalloc byte[BytesOnStack] : (rented = ArrayPool<byte>.Shared.Rent(most));
         writer.WriteRawValue(text[..Quote(ascii, text)], skipInputValidation: true);
         if (rented is not null)
             ArrayPool<byte>.Shared.Return(rented);

@@ -9,17 +9,25 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Writes keys and values in JSON. A key is <c>key</c> if it is UTF-8, else <c>key64</c>; it is both if it is text that a URL path cannot
-/// contain. A value is <c>json</c> if its media type is JSON and it is one JSON document of at most <see cref="MaxJsonDepth"/> levels. Else it
-/// is <c>value</c> if it is UTF-8, or <c>value64</c>. Clients can restore the exact bytes from each form, except that line breaks between the
-/// tokens of <c>json</c> become spaces, so that a row of ndjson stays on one line.
+/// Writes keys and values in JSON. A key is <c>key</c> if it is UTF-8, else <c>key64</c>; it is both if it is text that
+/// a URL path cannot contain. A value is <c>json</c> if its media type is JSON and it is one JSON document of at most
+/// <see cref="MaxJsonDepth"/> levels. Else it is <c>value</c> if it is UTF-8, or <c>value64</c>. Clients can restore
+/// the exact bytes from each form, except that line breaks between the tokens of <c>json</c> become spaces, so that a
+/// row of ndjson stays on one line.
 /// </summary>
 internal static class JsonValues
 {
-    /// <summary>Deeper documents are written as text, because common parsers accept only 64 levels, including those around the value.</summary>
+    /// <summary>
+    /// Deeper documents are written as text, because common parsers accept only 64 levels, including those around the
+    /// value.
+    /// </summary>
     public const int MaxJsonDepth = 56;
 
-    public static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    public static readonly JsonWriterOptions WriterOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxJsonDepth };
 
@@ -34,10 +42,11 @@ internal static class JsonValues
     }
 
     /// <summary>
-    /// Whether a URL path can contain the key. HTTP servers refuse NUL in paths, and clients resolve <c>.</c> and <c>..</c> as relative
-    /// segments, even if they are encoded.
+    /// Whether a URL path can contain the key. HTTP servers refuse NUL in paths, and clients resolve <c>.</c> and
+    /// <c>..</c> as relative segments, even if they are encoded.
     /// </summary>
-    private static bool FitsInPath(ReadOnlySpan<byte> key) => !key.Contains((byte)0) && !key.SequenceEqual("."u8) && !key.SequenceEqual(".."u8);
+    private static bool FitsInPath(ReadOnlySpan<byte> key) =>
+        !key.Contains((byte)0) && !key.SequenceEqual("."u8) && !key.SequenceEqual(".."u8);
 
     public static void WriteValue(Utf8JsonWriter writer, string contentType, ReadOnlySpan<byte> value)
     {

@@ -16,15 +16,20 @@ internal enum KeyRoot
 }
 
 /// <summary>
-/// Parses keyspace and encoded key from the raw request target of a route in <see cref="KeyRoot"/>. The routed path cannot be used, because the server has
-/// decoded it and removed dot segments, which can be part of a key.
+/// Parses keyspace and encoded key from the raw request target of a route in <see cref="KeyRoot"/>. The routed path
+/// cannot be used, because the server has decoded it and removed dot segments, which can be part of a key.
 /// </summary>
 internal readonly ref struct KeyTarget
 {
     private const string TransactionPrefix = "/v1/txn/";
     private const string TransactionKeys = "kv/";
 
-    private static readonly (string Prefix, KeyRoot Root)[] Plain = [("/v1/kv/", KeyRoot.Keys), ("/v1/history/", KeyRoot.History), ("/v1/crdt/", KeyRoot.Crdt)];
+    private static readonly (string Prefix, KeyRoot Root)[] Plain =
+    [
+        ("/v1/kv/", KeyRoot.Keys),
+        ("/v1/history/", KeyRoot.History),
+        ("/v1/crdt/", KeyRoot.Crdt),
+    ];
 
     private KeyTarget(KeyRoot root, ReadOnlySpan<char> transaction, ReadOnlySpan<char> rest)
     {
@@ -66,7 +71,9 @@ internal readonly ref struct KeyTarget
 
     /// <summary>Whether the server's decoded path could lead to another route than the raw one.</summary>
     public static bool NeedsRewrite(ReadOnlySpan<char> rawPath) =>
-        rawPath.Contains('%') || rawPath.Contains("/.", StringComparison.Ordinal) || rawPath.Contains("//", StringComparison.Ordinal);
+        rawPath.Contains('%')
+        || rawPath.Contains("/.", StringComparison.Ordinal)
+        || rawPath.Contains("//", StringComparison.Ordinal);
 
     private static bool TryParseTransaction(ReadOnlySpan<char> path, out KeyTarget target)
     {

@@ -4,15 +4,21 @@ using Microsoft.Extensions.Hosting;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Ends waiting requests when this node stops. They are answered at once with the current state, and their clients continue at another node. So
-/// waiting requests neither delay the stop nor end with a broken connection.
+/// Ends waiting requests when this node stops. They are answered at once with the current state, and their clients
+/// continue at another node. So waiting requests neither delay the stop nor end with a broken connection.
 /// </summary>
 internal sealed class NodeStop(ApiOptions options, IHostApplicationLifetime lifetime) : IDisposable
 {
-    /// <summary>Time limit for reading the current state during a stop. The server waits a little longer for its connections to end.</summary>
+    /// <summary>
+    /// Time limit for reading the current state during a stop. The server waits a little longer for its connections to
+    /// end.
+    /// </summary>
     private static readonly TimeSpan LastReadTime = TimeSpan.FromSeconds(2);
 
-    private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(options.Stopping, lifetime.ApplicationStopping);
+    private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(
+        options.Stopping,
+        lifetime.ApplicationStopping
+    );
 
     public CancellationToken Token => _stopping.Token;
 
@@ -23,7 +29,11 @@ internal sealed class NodeStop(ApiOptions options, IHostApplicationLifetime life
     /// <param name="ask">Runs the request. Its arguments are the wait, and the token that cancels it.</param>
     /// <param name="aborted">The client has disconnected.</param>
     /// <exception cref="GrainDbException">The node is stopping, and the last request got no answer in time.</exception>
-    public async Task<T> WaitAsync<T>(TimeSpan wait, Func<TimeSpan, CancellationToken, Task<T>> ask, CancellationToken aborted)
+    public async Task<T> WaitAsync<T>(
+        TimeSpan wait,
+        Func<TimeSpan, CancellationToken, Task<T>> ask,
+        CancellationToken aborted
+    )
     {
         if (wait <= TimeSpan.Zero)
             return await ask(TimeSpan.Zero, aborted);

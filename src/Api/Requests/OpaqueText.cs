@@ -5,7 +5,10 @@ using System.Numerics;
 
 namespace GrainDb.Api.Requests;
 
-/// <summary>Encodes bytes as text that is opaque to clients: base64url of the bytes and their CRC-32C (big-endian), which detects damage.</summary>
+/// <summary>
+/// Encodes bytes as text that is opaque to clients: base64url of the bytes and their CRC-32C (big-endian), which
+/// detects damage.
+/// </summary>
 internal static class OpaqueText
 {
     private const int ChecksumLength = 4;
@@ -21,7 +24,11 @@ internal static class OpaqueText
     public static bool TryParse(string text, int least, int most, out ReadOnlySpan<byte> body)
     {
         body = default;
-        if (text.Length > Base64Url.GetEncodedLength(most + ChecksumLength) || !Base64Url.IsValid(text, out var length) || length < least + ChecksumLength)
+        if (
+            text.Length > Base64Url.GetEncodedLength(most + ChecksumLength)
+            || !Base64Url.IsValid(text, out var length)
+            || length < least + ChecksumLength
+        )
             return false;
         var bytes = new byte[length];
         if (Base64Url.DecodeFromChars(text, bytes, out _, out var written) != OperationStatus.Done || written != length)

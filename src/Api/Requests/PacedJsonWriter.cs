@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Writes a JSON answer to a buffer, and sends the buffer after every <see cref="FlushBytes"/>. So a slow reader slows down the writer instead
-/// of filling memory. A short answer has a Content-Length; a longer one is sent in chunks.
+/// Writes a JSON answer to a buffer, and sends the buffer after every <see cref="FlushBytes"/>. So a slow reader slows
+/// down the writer instead of filling memory. A short answer has a Content-Length; a longer one is sent in chunks.
 /// </summary>
 internal sealed class PacedJsonWriter : IAsyncDisposable
 {
@@ -23,7 +23,8 @@ internal sealed class PacedJsonWriter : IAsyncDisposable
     public Utf8JsonWriter Json { get; }
 
     /// <summary>Sends the buffer if it is full. Call this between the elements of a list.</summary>
-    public ValueTask PaceAsync() => _buffer.Length + Json.BytesPending < FlushBytes ? ValueTask.CompletedTask : SendAsync();
+    public ValueTask PaceAsync() =>
+        _buffer.Length + Json.BytesPending < FlushBytes ? ValueTask.CompletedTask : SendAsync();
 
     /// <summary>Ends a line of ndjson and begins a new document.</summary>
     public void EndLine()

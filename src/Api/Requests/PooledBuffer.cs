@@ -48,7 +48,9 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         var needed = Math.Max(bytes, 1);
         if (_bytes.Length - Length >= needed)
             return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(checked(Length + needed), Math.Min(_bytes.Length, Array.MaxLength / 2) * 2));
+        var larger = ArrayPool<byte>.Shared.Rent(
+            Math.Max(checked(Length + needed), Math.Min(_bytes.Length, Array.MaxLength / 2) * 2)
+        );
         Written.CopyTo(larger);
         ArrayPool<byte>.Shared.Return(_bytes);
         _bytes = larger;

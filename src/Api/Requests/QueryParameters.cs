@@ -6,7 +6,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace GrainDb.Api.Requests;
 
-/// <summary>The query of a request. Unknown, repeated and badly encoded parameters are errors. <c>+</c> means a space, as in form encoding.</summary>
+/// <summary>
+/// The query of a request. Unknown, repeated and badly encoded parameters are errors. <c>+</c> means a space, as in
+/// form encoding.
+/// </summary>
 internal sealed class QueryParameters
 {
     private static readonly QueryParameters Empty = new([]);
@@ -44,29 +47,36 @@ internal sealed class QueryParameters
     /// <summary>The decoded text; null when the parameter is absent.</summary>
     public string? Text(string name) => Find(name) is { } encoded ? Decode(name, encoded) : null;
 
-    public string Required(string name) => Text(name) is { Length: > 0 } text
-        ? text
-        : throw BadInput.Request($"The query parameter '{name}' is missing.");
+    public string Required(string name) =>
+        Text(name) is { Length: > 0 } text ? text : throw BadInput.Request($"The query parameter '{name}' is missing.");
 
-    public bool Flag(string name) => Text(name) switch
-    {
-        null or "false" => false,
-        "true" => true,
-        var other => throw BadInput.Request($"The query parameter '{name}' is '{Shorten(other)}'; it must be true or false."),
-    };
+    public bool Flag(string name) =>
+        Text(name) switch
+        {
+            null or "false" => false,
+            "true" => true,
+            var other => throw BadInput.Request(
+                $"The query parameter '{name}' is '{Shorten(other)}'; it must be true or false."
+            ),
+        };
 
     public int Integer(string name, int otherwise, int least, int most)
     {
         if (Text(name) is not { } text)
             return otherwise;
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value >= least && value <= most
+        return
+            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+            && value >= least
+            && value <= most
             ? value
-            : throw BadInput.Request($"The query parameter '{name}' is '{Shorten(text)}'; it must be a whole number from {least} to {most}.");
+            : throw BadInput.Request(
+                $"The query parameter '{name}' is '{Shorten(text)}'; it must be a whole number from {least} to {most}."
+            );
     }
 
     /// <summary>
-    /// Reads bytes from <paramref name="name"/> as UTF-8 text, or from <paramref name="name64"/> as base64url; null without both. They can be
-    /// empty, and at most as long as a key.
+    /// Reads bytes from <paramref name="name"/> as UTF-8 text, or from <paramref name="name64"/> as base64url; null
+    /// without both. They can be empty, and at most as long as a key.
     /// </summary>
     public byte[]? Bytes(string name, string name64)
     {
@@ -75,9 +85,13 @@ internal sealed class QueryParameters
         if (text is not null && encoded is not null)
             throw BadInput.Request($"'{name}' and '{name64}' exclude each other; give only one of them.");
         if (text is not null)
-            return KeyDecoder.TryDecodePercent(text, name, plusIsSpace: true, out var bytes, out var failure) ? bytes : throw new GrainDbException(failure);
+            return KeyDecoder.TryDecodePercent(text, name, plusIsSpace: true, out var bytes, out var failure)
+                ? bytes
+                : throw new GrainDbException(failure);
         if (encoded is not null)
-            return KeyDecoder.TryDecodeBase64(Decode(name64, encoded), name64, out var bytes, out var failure) ? bytes : throw new GrainDbException(failure);
+            return KeyDecoder.TryDecodeBase64(Decode(name64, encoded), name64, out var bytes, out var failure)
+                ? bytes
+                : throw new GrainDbException(failure);
         return null;
     }
 
@@ -89,9 +103,10 @@ internal sealed class QueryParameters
             ? Encoding.UTF8.GetString(bytes)
             : throw new GrainDbException(failure);
 
-    private static string UnknownParameter(string name, ReadOnlySpan<string> known) => known.IsEmpty
-        ? $"The query parameter '{Shorten(name)}' is not known; this route takes none."
-        : $"The query parameter '{Shorten(name)}' is not known; this route takes {string.Join(", ", known!)}.";
+    private static string UnknownParameter(string name, ReadOnlySpan<string> known) =>
+        known.IsEmpty
+            ? $"The query parameter '{Shorten(name)}' is not known; this route takes none."
+            : $"The query parameter '{Shorten(name)}' is not known; this route takes {string.Join(", ", known!)}.";
 
     private string? Find(string name)
     {

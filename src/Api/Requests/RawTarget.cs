@@ -1,8 +1,9 @@
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Path and query of the request target as the client sent it, without decoding or removal of dot segments. Supports the origin form
-/// (<c>/path?query</c>) and the absolute form (<c>http://host/path?query</c>). Any other form has an empty path.
+/// Path and query of the request target as the client sent it, without decoding or removal of dot segments. Supports
+/// the origin form (<c>/path?query</c>) and the absolute form (<c>http://host/path?query</c>). Any other form has an
+/// empty path.
 /// </summary>
 internal readonly ref struct RawTarget
 {

@@ -5,8 +5,8 @@ namespace GrainDb.Api.Requests;
 internal static class RequestLimits
 {
     /// <summary>
-    /// Enough for a scan with a cursor and two bounds of 4096 bytes, each byte as three characters. Kestrel's default of 8 KiB is too short even
-    /// for the longest key.
+    /// Enough for a scan with a cursor and two bounds of 4096 bytes, each byte as three characters. Kestrel's default
+    /// of 8 KiB is too short even for the longest key.
     /// </summary>
     public const int MaxRequestLineBytes = 64 * 1024;
 

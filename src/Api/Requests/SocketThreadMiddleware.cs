@@ -5,20 +5,23 @@ using Microsoft.AspNetCore.Http.Features;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Moves most requests to the thread pool. The host can run a request in the thread that serves its socket and many others, as <c>graindb</c>
-/// does. Such a thread must neither compute for long nor wait for a disk. So only reads of one key stay there, because they gain from it if a
-/// leader answers from memory. Reads of eventual keyspaces leave the thread later.
+/// Moves most requests to the thread pool. The host can run a request in the thread that serves its socket and many
+/// others, as <c>graindb</c> does. Such a thread must neither compute for long nor wait for a disk. So only reads of
+/// one key stay there, because they gain from it if a leader answers from memory. Reads of eventual keyspaces leave the
+/// thread later.
 /// </summary>
 internal sealed class SocketThreadMiddleware(RequestDelegate next)
 {
     public Task InvokeAsync(HttpContext context) => IsReadOfOneKey(context) ? next(context) : InPoolAsync(context);
 
     /// <summary>
-    /// When awaited, the caller continues in the thread pool; at once if it is already there. <c>Task.Run</c> would not do: if its task
-    /// completed before the await, the caller would continue in the socket's thread.
+    /// When awaited, the caller continues in the thread pool; at once if it is already there. <c>Task.Run</c> would not
+    /// do: if its task completed before the await, the caller would continue in the socket's thread.
     /// </summary>
     public static ConfiguredTaskAwaitable LeaveAsync() =>
-        Task.CompletedTask.ConfigureAwait(Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding);
+        Task.CompletedTask.ConfigureAwait(
+            Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding
+        );
 
     private static bool IsReadOfOneKey(HttpContext context) =>
         HttpMethods.IsGet(context.Request.Method)

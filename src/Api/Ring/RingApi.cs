@@ -25,7 +25,8 @@ internal sealed class RingApi(IClusterView cluster, ApiOptions options)
     {
         var query = QueryParameters.Read(context, "keyspace", "key", KeyRequest.Key64Parameter, "replicas");
         var keyspace = KeyAddress.CheckKeyspace(query.Required("keyspace"));
-        var key = query.Bytes("key", KeyRequest.Key64Parameter) ?? throw BadInput.Request("The query parameter 'key' (or 'key64') is missing.");
+        var key = query.Bytes("key", KeyRequest.Key64Parameter)
+            ?? throw BadInput.Request("The query parameter 'key' (or 'key64') is missing.");
         if (KeyDecoder.CheckLength(key) is { } failure)
             throw new GrainDbException(failure);
         var replicas = query.Integer("replicas", RingLimits.DefaultReplicas, 1, RingLimits.MaxReplicas);

@@ -6,6 +6,7 @@ namespace GrainDb.Api.Ring;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(RingPlanBody))]
 internal sealed partial class RingJson : JsonSerializerContext;

@@ -50,7 +50,9 @@ public sealed record RingPlanBody
             throw BadInput.Request($"{where} is null.");
         CheckName(node.Name, $"{where}.name", names);
         if (node.Name is "." or "..")
-            throw BadInput.Request($"{where}.name is '{node.Name}'. Choose another name: a URL path cannot contain this one.");
+            throw BadInput.Request(
+                $"{where}.name is '{node.Name}'. Choose another name: a URL path cannot contain this one."
+            );
         var weight = node.Weight ?? 1;
         CheckWeight(weight, $"{where}.weight");
         if (string.IsNullOrEmpty(node.Region) || node.Region.Length > RingLimits.MaxNameLength)
@@ -61,7 +63,9 @@ public sealed record RingPlanBody
     private static void CheckName(string? name, string where, HashSet<string> names)
     {
         if (!RingLimits.IsNodeName(name))
-            throw BadInput.Request($"{where} is '{QueryParameters.Shorten(name ?? "null")}'; a node name is {RingLimits.NameRule}.");
+            throw BadInput.Request(
+                $"{where} is '{QueryParameters.Shorten(name ?? "null")}'; a node name is {RingLimits.NameRule}."
+            );
         if (!names.Add(name!))
             throw BadInput.Request($"{where}: the plan names the node '{name}' twice.");
     }

@@ -6,10 +6,16 @@ namespace GrainDb.Api.Sagas;
 /// <summary>The body of <c>POST /v1/sagas</c>.</summary>
 public sealed record SagaStartBody
 {
-    [Description("1 to 128 of A-Z a-z 0-9 . _ -, unique among the stored sagas. us:NAME is at home in region us. By default it is derived from the Idempotency-Key, or random.")]
+    [Description(
+        "1 to 128 of A-Z a-z 0-9 . _ -, unique among the stored sagas. us:NAME is at home in region us. "
+            + "By default it is derived from the Idempotency-Key, or random."
+    )]
     public string? Id { get; init; }
 
-    [Description("The region that runs it, if there is no id. By default the region that was asked; with an Idempotency-Key, the first region.")]
+    [Description(
+        "The region that runs it, if there is no id. By default the region that was asked; "
+            + "with an Idempotency-Key, the first region."
+    )]
     public string? Region { get; init; }
 
     [Description("Name of the definition.")]
@@ -43,7 +49,10 @@ public sealed record SagaDefinitionBody
     [Description("1 to 50, in order: compensatable ones, then at most one pivot, then retriable ones.")]
     public IReadOnlyList<SagaStepBody> Steps { get; init; } = [];
 
-    [Description("How long the saga may take, like 1h or 7d; no limit by default. Before its pivot a late saga is undone; after it, it is marked overdue.")]
+    [Description(
+        "How long the saga may take, like 1h or 7d; no limit by default. Before its pivot a late saga is undone; "
+            + "after it, it is marked overdue."
+    )]
     public string? Deadline { get; init; }
 }
 
@@ -77,8 +86,10 @@ public sealed record SagaStepBody
     [Description("The step begins only after this signal.")]
     public string? WaitFor { get; init; }
 
-    [Description("Template of the service's input: any JSON. Strings like $.id, $.input.x, "
-        + "$.steps.name.x or $.signals.name.x are replaced by values of the saga. By default the saga's input.")]
+    [Description(
+        "Template of the service's input: any JSON. Strings like $.id, $.input.x, "
+            + "$.steps.name.x or $.signals.name.x are replaced by values of the saga. By default the saga's input."
+    )]
     public JsonElement? Input { get; init; }
 }
 

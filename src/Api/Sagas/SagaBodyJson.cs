@@ -6,7 +6,8 @@ namespace GrainDb.Api.Sagas;
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(SagaStartBody))]
 [JsonSerializable(typeof(SagaActionBody))]
 internal sealed partial class SagaBodyJson : JsonSerializerContext;

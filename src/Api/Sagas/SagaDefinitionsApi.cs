@@ -21,7 +21,14 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
         if (body.Length == 0)
             throw BadInput.Request("The body is empty; it must be a JSON object with \"steps\".");
         var stamp = RequestHash.Stamp(key, "PUT /v1/saga-definitions", $"{name}/{version}", body);
-        var answer = await sagas.PutDefinitionAsync(name, version, body, stamp, KeyRequest.ReadTimeout(headers), context.RequestAborted);
+        var answer = await sagas.PutDefinitionAsync(
+            name,
+            version,
+            body,
+            stamp,
+            KeyRequest.ReadTimeout(headers),
+            context.RequestAborted
+        );
         if (answer.Failure is not null)
             return answer.Failure;
         IdempotencyKey.SetReplay(context.Response.Headers, answer.IsRepeated);
@@ -39,7 +46,12 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
     {
         QueryParameters.Read(context);
         var (name, version) = (SagaRequest.Route(context, SagaRequest.NameParameter), SagaRequest.ReadVersion(context));
-        var answer = await sagas.FindDefinitionAsync(name, version, KeyRequest.ReadTimeout(context.Request.Headers), context.RequestAborted);
+        var answer = await sagas.FindDefinitionAsync(
+            name,
+            version,
+            KeyRequest.ReadTimeout(context.Request.Headers),
+            context.RequestAborted
+        );
         if (answer.Failure is not null)
             return answer.Failure;
         await WriteAsync(context, answer.Definition!);
@@ -53,7 +65,8 @@ internal sealed class SagaDefinitionsApi(ISagaStore sagas, ApiOptions options)
             query.Text(SagaRequest.CursorParameter),
             query.Integer(SagaRequest.LimitParameter, DefaultLimit, 1, SagaQuery.MaxLimit),
             KeyRequest.ReadTimeout(context.Request.Headers),
-            context.RequestAborted);
+            context.RequestAborted
+        );
         if (page.Failure is not null)
             return page.Failure;
         context.Response.ContentType = "application/json";

@@ -11,34 +11,66 @@ public sealed record SagaRowDocument(
     string Id,
     string Definition,
     int Version,
-    [property: Description("pending, running, waiting, compensating, stuckForward or stuckBackward; ended: completed, compensated or closedManually.")] string Status,
+    [property: Description(
+        "pending, running, waiting, compensating, stuckForward or stuckBackward; ended: "
+            + "completed, compensated or closedManually."
+    )]
+        string Status,
     [property: Description("Whether it is paused, so that it starts no other step.")] bool Paused,
-    [property: Description("The current step.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Step,
-    [property: Description("Why it waits, compensates, is stuck or was closed.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason,
+    [property: Description("The current step.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Step,
+    [property: Description("Why it waits, compensates, is stuck or was closed.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Reason,
     string StartedAt,
-    [property: Description("When it went on last; its end when it has ended.")] string UpdatedAt)
+    [property: Description("When it went on last; its end when it has ended.")] string UpdatedAt
+)
 {
-    internal static SagaRowDocument Of(SagaSummary saga) => new(
-        saga.Id, saga.Definition, saga.Version, saga.Status, saga.IsPaused, saga.Step, saga.Reason, Rfc3339.Format(saga.StartedAt), Rfc3339.Format(saga.UpdatedAt));
+    internal static SagaRowDocument Of(SagaSummary saga) =>
+        new(
+            saga.Id,
+            saga.Definition,
+            saga.Version,
+            saga.Status,
+            saga.IsPaused,
+            saga.Step,
+            saga.Reason,
+            Rfc3339.Format(saga.StartedAt),
+            Rfc3339.Format(saga.UpdatedAt)
+        );
 }
 
 /// <summary>A page of sagas.</summary>
 public sealed record SagaPageDocument(
     IReadOnlyList<SagaRowDocument> Items,
-    [property: Description("Send it as ?cursor= for the next page; absent on the last page. A page can be short or empty and still not be the last.")]
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Cursor);
+    [property: Description(
+        "Send it as ?cursor= for the next page; absent on the last page. "
+            + "A page can be short or empty and still not be the last."
+    )]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Cursor
+);
 
 /// <summary>A saga.</summary>
 public sealed record SagaDocument(
     string Id,
     string Definition,
     int Version,
-    [property: Description("pending, running, waiting, compensating, stuckForward or stuckBackward; ended: completed, compensated or closedManually.")] string Status,
+    [property: Description(
+        "pending, running, waiting, compensating, stuckForward or stuckBackward; ended: "
+            + "completed, compensated or closedManually."
+    )]
+        string Status,
     [property: Description("Whether it is paused, so that it starts no other step.")] bool Paused,
     [property: Description("Whether it has passed its pivot, so that it can only go forward.")] bool PastPivot,
     [property: Description("Whether it reached its deadline before it ended.")] bool Overdue,
-    [property: Description("The current step.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Step,
-    [property: Description("Why it waits, compensates, is stuck or was closed.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason,
+    [property: Description("The current step.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Step,
+    [property: Description("Why it waits, compensates, is stuck or was closed.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Reason,
     string StartedAt,
     string UpdatedAt,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? EndedAt,
@@ -46,7 +78,8 @@ public sealed record SagaDocument(
     JsonElement Input,
     IReadOnlyList<SagaStepDocument> Steps,
     [property: Description("Names of the signals that it has received.")] IReadOnlyList<string> Signals,
-    [property: Description("Number of events in its history.")] int Rows)
+    [property: Description("Number of events in its history.")] int Rows
+)
 {
     internal static SagaDocument Of(SagaView saga)
     {
@@ -68,7 +101,8 @@ public sealed record SagaDocument(
             SagaStepDocument.Parse(saga.Input) ?? default,
             [.. saga.Steps.Select(SagaStepDocument.Of)],
             saga.Signals,
-            saga.Rows);
+            saga.Rows
+        );
     }
 }
 
@@ -79,40 +113,55 @@ public sealed record SagaStepDocument(
     [property: Description("notStarted, scheduled, completed, rejected, skipped, undoing or undone.")] string Status,
     string Service,
     [property: Description("Failed attempts in the current direction, forward or undoing.")] int FailedAttempts,
-    [property: Description("When the saga tries it again.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? RetryAt,
-    [property: Description("The signal that it waits for.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? WaitsFor,
-    [property: Description("The service's last reason for not completing it.")][property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason,
+    [property: Description("When the saga tries it again.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? RetryAt,
+    [property: Description("The signal that it waits for.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? WaitsFor,
+    [property: Description("The service's last reason for not completing it.")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        string? Reason,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Output)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Output
+)
 {
-    internal static SagaStepDocument Of(SagaStepView step) => new(
-        step.Name,
-        step.Kind,
-        step.Status,
-        step.Service,
-        step.FailedAttempts,
-        step.RetryAt is { } retryAt ? Rfc3339.Format(retryAt) : null,
-        step.WaitsFor,
-        step.Reason,
-        Parse(step.Input),
-        Parse(step.Output));
+    internal static SagaStepDocument Of(SagaStepView step) =>
+        new(
+            step.Name,
+            step.Kind,
+            step.Status,
+            step.Service,
+            step.FailedAttempts,
+            step.RetryAt is { } retryAt ? Rfc3339.Format(retryAt) : null,
+            step.WaitsFor,
+            step.Reason,
+            Parse(step.Input),
+            Parse(step.Output)
+        );
 
     internal static JsonElement? Parse(ReadOnlyMemory<byte> json) => json.IsEmpty ? null : JsonElement.Parse(json.Span);
 }
 
 /// <summary>Events of a saga's history, in order.</summary>
 public sealed record SagaHistoryDocument(
-    [property: Description("Each with sequence, event, at, and further members by its name.")] IReadOnlyList<SagaEventDocument> Events,
+    [property: Description("Each with sequence, event, at, and further members by its name.")]
+        IReadOnlyList<SagaEventDocument> Events,
     [property: Description("Send it as ?from= for the events that follow.")] int Next,
-    [property: Description("Whether the saga has ended and no event follows.")] bool Complete);
+    [property: Description("Whether the saga has ended and no event follows.")] bool Complete
+);
 
 /// <summary>One event of a saga, with further members by its name.</summary>
 public sealed record SagaEventDocument(
     [property: Description("0, 1, ….")] int Sequence,
-    [property: Description("started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, pivotPassed, signalReceived, "
-        + "cancelRequested, deadlinePassed, stuck, failedOver, operator or ended.")] string Event,
+    [property: Description(
+        "started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, "
+            + "pivotPassed, signalReceived, cancelRequested, deadlinePassed, stuck, failedOver, operator or ended."
+    )]
+        string Event,
     [property: Description("When it happened, by the clock of the node that recorded it.")] string At,
-    string? Step);
+    string? Step
+);
 
 /// <summary>A stored definition with all defaults, and its name, version and hash.</summary>
 public sealed record SagaDefinitionDocument(
@@ -120,9 +169,11 @@ public sealed record SagaDefinitionDocument(
     int Version,
     [property: Description("SHA-256 in hex. Definitions with the same hash do the same.")] string Hash,
     IReadOnlyList<SagaStepBody> Steps,
-    string? Deadline);
+    string? Deadline
+);
 
 /// <summary>A page of definitions, by name and version.</summary>
 public sealed record SagaDefinitionPageDocument(
     IReadOnlyList<SagaDefinitionDocument> Items,
-    [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor);
+    [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor
+);

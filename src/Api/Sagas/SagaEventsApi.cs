@@ -16,7 +16,9 @@ namespace GrainDb.Api.Sagas;
 /// <summary>Streams a saga's history as server-sent events, from any event on, until the saga has ended.</summary>
 internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeStop stop, TimeProvider time)
 {
-    /// <summary>Without events the stream sends a comment this often, so that readers and proxies do not close the connection.</summary>
+    /// <summary>
+    /// Without events the stream sends a comment this often, so that readers and proxies do not close the connection.
+    /// </summary>
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(4);
 
     /// <summary>How long a reader can read nothing before the node ends its stream.</summary>
@@ -49,11 +51,23 @@ internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeSt
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         EventStream.SetHeaders(context.Response);
         if (!HeadMiddleware.IsHead(context))
-            await FollowAsync(context.Response.BodyWriter, id, history, KeyRequest.ReadTimeout(context.Request.Headers), ending);
+            await FollowAsync(
+                context.Response.BodyWriter,
+                id,
+                history,
+                KeyRequest.ReadTimeout(context.Request.Headers),
+                ending
+            );
         return null;
     }
 
-    private async Task FollowAsync(PipeWriter body, string id, SagaHistory history, TimeSpan timeout, CancellationToken ending)
+    private async Task FollowAsync(
+        PipeWriter body,
+        string id,
+        SagaHistory history,
+        TimeSpan timeout,
+        CancellationToken ending
+    )
     {
         try
         {
@@ -85,15 +99,27 @@ internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeSt
     {
         if (Headers.Single(context.Request.Headers, WatchRequest.LastEventIdHeader) is not { Length: > 0 } last)
             return query.Integer(SagaRequest.FromParameter, 0, 0, int.MaxValue);
-        return int.TryParse(last, NumberStyles.None, CultureInfo.InvariantCulture, out var sequence) && sequence < int.MaxValue
+        return
+            int.TryParse(last, NumberStyles.None, CultureInfo.InvariantCulture, out var sequence)
+            && sequence < int.MaxValue
             ? sequence + 1
-            : throw BadInput.Request($"{WatchRequest.LastEventIdHeader} is '{QueryParameters.Shorten(last)}'; "
-                + "it must be the id of an event of this stream, a number from 0.");
+            : throw BadInput.Request(
+                $"{WatchRequest.LastEventIdHeader} is '{QueryParameters.Shorten(last)}'; "
+                    + "it must be the id of an event of this stream, a number from 0."
+            );
     }
 
-    /// <summary>Ends a stream before the saga has ended, with comments that say why, and from which event to continue.</summary>
+    /// <summary>
+    /// Ends a stream before the saga has ended, with comments that say why, and from which event to continue.
+    /// </summary>
     private static void WriteEnd(PipeWriter body, string why, SagaHistory last) =>
-        Write(body, string.Create(CultureInfo.InvariantCulture, $": {why.ReplaceLineEndings(" ")}\n: {SagaRequest.FromParameter}={last.Next}\n\n"));
+        Write(
+            body,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $": {why.ReplaceLineEndings(" ")}\n: {SagaRequest.FromParameter}={last.Next}\n\n"
+            )
+        );
 
     private static void Write(PipeWriter body, SagaRow row)
     {

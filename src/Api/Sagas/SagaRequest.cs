@@ -25,15 +25,22 @@ internal static class SagaRequest
 
     public static string Route(HttpContext context, string name) => (string)context.GetRouteValue(name)!;
 
-    /// <summary>Reads a JSON body, which the saga store keeps unchanged. So invalid UTF-8 must be refused here, or it would only fail when it is read.</summary>
+    /// <summary>
+    /// Reads a JSON body, which the saga store keeps unchanged. So invalid UTF-8 must be refused here, or it would only
+    /// fail when it is read.
+    /// </summary>
     public static async ValueTask<byte[]> ReadBodyAsync(HttpContext context, int limit, bool isRequired)
     {
-        var bytes = isRequired ? await JsonBody.ReadBytesAsync(context, limit) : await JsonBody.ReadOptionalBytesAsync(context, limit);
+        var bytes = isRequired
+            ? await JsonBody.ReadBytesAsync(context, limit)
+            : await JsonBody.ReadOptionalBytesAsync(context, limit);
         return Utf8.IsValid(bytes) ? bytes : throw BadInput.Request("The body is not UTF-8.");
     }
 
     public static TimeSpan ReadWait(QueryParameters query) =>
-        query.Text(WaitParameter) is { } text ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait) : TimeSpan.Zero;
+        query.Text(WaitParameter) is { } text
+            ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
+            : TimeSpan.Zero;
 
     public static int ReadVersion(HttpContext context)
     {
@@ -42,6 +49,7 @@ internal static class SagaRequest
             ? version
             : throw BadInput.Of(
                 HttpMethods.IsGet(context.Request.Method) ? ErrorCode.SagaDefinitionNotFound : ErrorCode.InvalidRequest,
-                $"The version is '{QueryParameters.Shorten(text)}'; it must be a whole number from 1.");
+                $"The version is '{QueryParameters.Shorten(text)}'; it must be a whole number from 1."
+            );
     }
 }

@@ -27,22 +27,41 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
         QueryParameters.Read(context);
         var headers = context.Request.Headers;
         var key = IdempotencyKey.Read(context);
-        var body = JsonBody.Parse(await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true), SagaBodyJson.Default.SagaStartBody);
+        var body = JsonBody.Parse(
+            await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true),
+            SagaBodyJson.Default.SagaStartBody
+        );
         if (body.Definition is null)
             throw BadInput.Request("\"definition\" is missing. Give the name of a stored definition.");
         if (body.Version is < 1)
             throw BadInput.Request($"\"version\" is {body.Version}; it must be a whole number from 1.");
         var timeout = KeyRequest.ReadTimeout(headers);
         var region = KeyedSagas.RegionOf(sagas, body.Region, body.Id, key);
-        var (id, unknown) = body.Id is not null || key is null
-            ? (body.Id ?? SagaId.In(region, Guid.CreateVersion7(time.GetUtcNow()).ToString("N")), null)
-            : await KeyedSagas.FindIdAsync(sagas, key, form => SagaId.In(region, IdOf(form)), timeout, context.RequestAborted);
+        var (id, unknown) =
+            body.Id is not null || key is null
+                ? (body.Id ?? SagaId.In(region, Guid.CreateVersion7(time.GetUtcNow()).ToString("N")), null)
+                : await KeyedSagas.FindIdAsync(
+                    sagas,
+                    key,
+                    form => SagaId.In(region, IdOf(form)),
+                    timeout,
+                    context.RequestAborted
+                );
         if (unknown is not null)
             return unknown;
         var input = Encoding.UTF8.GetBytes((body.Input ?? NoInput).GetRawText());
-        var answer = await sagas.StartAsync(new SagaStart(id, body.Definition, body.Version, input), timeout, context.RequestAborted);
+        var answer = await sagas.StartAsync(
+            new SagaStart(id, body.Definition, body.Version, input),
+            timeout,
+            context.RequestAborted
+        );
         if (answer.Failure is { Code: ErrorCode.IdempotencyMismatch } taken && body.Id is null)
-            return taken with { Detail = $"The {IdempotencyKey.Header} has already started a saga with another definition or input. Use a new key for a new saga." };
+            return taken with
+            {
+                Detail =
+                    $"The {IdempotencyKey.Header} has already started a saga with another definition or input. "
+                    + "Use a new key for a new saga.",
+            };
         if (answer.Failure is not null)
             return answer.Failure;
         context.Response.StatusCode = StatusCodes.Status202Accepted;
@@ -55,8 +74,15 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     public async ValueTask<Failure?> GetAsync(HttpContext context)
     {
         var wait = SagaRequest.ReadWait(QueryParameters.Read(context, SagaRequest.WaitParameter));
-        var (id, timeout) = (SagaRequest.Route(context, SagaRequest.IdParameter), KeyRequest.ReadTimeout(context.Request.Headers));
-        var answer = await stop.WaitAsync(wait, (most, ending) => sagas.FindAsync(id, most, timeout, ending), context.RequestAborted);
+        var (id, timeout) = (
+            SagaRequest.Route(context, SagaRequest.IdParameter),
+            KeyRequest.ReadTimeout(context.Request.Headers)
+        );
+        var answer = await stop.WaitAsync(
+            wait,
+            (most, ending) => sagas.FindAsync(id, most, timeout, ending),
+            context.RequestAborted
+        );
         if (answer.Failure is not null)
             return answer.Failure;
         context.Response.Headers.CacheControl = "no-store";
@@ -66,11 +92,25 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
 
     public async ValueTask<Failure?> ListAsync(HttpContext context)
     {
-        var query = QueryParameters.Read(context, "status", "definition", SagaRequest.StepParameter, "olderThan", "region", SagaRequest.CursorParameter, SagaRequest.LimitParameter);
+        var query = QueryParameters.Read(
+            context,
+            "status",
+            "definition",
+            SagaRequest.StepParameter,
+            "olderThan",
+            "region",
+            SagaRequest.CursorParameter,
+            SagaRequest.LimitParameter
+        );
         var page = await sagas.ListAsync(
             new SagaQuery
             {
-                Statuses = [.. (query.Text("status")?.Split(',') ?? []).SelectMany(status => status == Stuck ? ["stuckForward", "stuckBackward"] : new[] { status })],
+                Statuses =
+                [
+                    .. (query.Text("status")?.Split(',') ?? []).SelectMany(status =>
+                        status == Stuck ? ["stuckForward", "stuckBackward"] : new[] { status }
+                    ),
+                ],
                 Definition = query.Text("definition"),
                 Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),
@@ -79,22 +119,37 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
                 Limit = query.Integer(SagaRequest.LimitParameter, DefaultLimit, 1, SagaQuery.MaxLimit),
             },
             KeyRequest.ReadTimeout(context.Request.Headers),
-            context.RequestAborted);
+            context.RequestAborted
+        );
         if (page.Failure is not null)
             return page.Failure;
         context.Response.Headers.CacheControl = "no-store";
-        await context.Response.WriteAsJsonAsync(new SagaPageDocument([.. page.Items.Select(SagaRowDocument.Of)], page.Cursor), context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            new SagaPageDocument([.. page.Items.Select(SagaRowDocument.Of)], page.Cursor),
+            context.RequestAborted
+        );
         return null;
     }
 
     public async ValueTask<Failure?> HistoryAsync(HttpContext context)
     {
-        var query = QueryParameters.Read(context, SagaRequest.FromParameter, SagaRequest.LimitParameter, SagaRequest.WaitParameter);
-        var (id, timeout) = (SagaRequest.Route(context, SagaRequest.IdParameter), KeyRequest.ReadTimeout(context.Request.Headers));
+        var query = QueryParameters.Read(
+            context,
+            SagaRequest.FromParameter,
+            SagaRequest.LimitParameter,
+            SagaRequest.WaitParameter
+        );
+        var (id, timeout) = (
+            SagaRequest.Route(context, SagaRequest.IdParameter),
+            KeyRequest.ReadTimeout(context.Request.Headers)
+        );
         var from = query.Integer(SagaRequest.FromParameter, 0, 0, int.MaxValue);
         var limit = query.Integer(SagaRequest.LimitParameter, SagaQuery.MaxLimit, 1, SagaQuery.MaxLimit);
         var history = await stop.WaitAsync(
-            SagaRequest.ReadWait(query), (most, ending) => sagas.HistoryAsync(id, from, limit, most, timeout, ending), context.RequestAborted);
+            SagaRequest.ReadWait(query),
+            (most, ending) => sagas.HistoryAsync(id, from, limit, most, timeout, ending),
+            context.RequestAborted
+        );
         if (history.Failure is not null)
             return history.Failure;
         context.Response.ContentType = "application/json";
@@ -117,7 +172,8 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     }
 
     /// <summary>Derives the id of a saga from its idempotency key, so that a repetition has the same id.</summary>
-    private static string IdOf(string key) => $"key-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)).AsSpan(0, 16))}";
+    private static string IdOf(string key) =>
+        $"key-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)).AsSpan(0, 16))}";
 
     private static TimeSpan? ReadAge(QueryParameters query) =>
         query.Text("olderThan") is { } text ? Duration.Read("olderThan", text, TimeSpan.Zero, MaxAge) : null;

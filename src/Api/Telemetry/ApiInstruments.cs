@@ -6,8 +6,9 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Api.Telemetry;
 
 /// <summary>
-/// Records the histogram <c>graindb.operation.duration</c> of meter <c>GrainDb</c>: seconds from the start of an operation to the end of its answer. Its
-/// attributes are the operation, the outcome (<c>ok</c>, <c>notApplied</c>, <c>unknown</c> or <c>applied</c>) and the error code, but never a key or keyspace.
+/// Records the histogram <c>graindb.operation.duration</c> of meter <c>GrainDb</c>: seconds from the start of an
+/// operation to the end of its answer. Its attributes are the operation, the outcome (<c>ok</c>, <c>notApplied</c>,
+/// <c>unknown</c> or <c>applied</c>) and the error code, but never a key or keyspace.
 /// </summary>
 internal sealed class ApiInstruments : IDisposable
 {
@@ -31,8 +32,28 @@ internal sealed class ApiInstruments : IDisposable
             tags: null,
             advice: new InstrumentAdvice<double>
             {
-                HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60],
-            });
+                HistogramBucketBoundaries =
+                [
+                    0.0001,
+                    0.00025,
+                    0.0005,
+                    0.001,
+                    0.0025,
+                    0.005,
+                    0.01,
+                    0.025,
+                    0.05,
+                    0.1,
+                    0.25,
+                    0.5,
+                    1,
+                    2.5,
+                    5,
+                    10,
+                    60,
+                ],
+            }
+        );
     }
 
     public void Record(string operation, Failure? failure, long started)
@@ -52,7 +73,8 @@ internal sealed class ApiInstruments : IDisposable
             seconds,
             name,
             new KeyValuePair<string, object?>("outcome", ErrorTable.NameOf(normal.Outcome)),
-            new KeyValuePair<string, object?>("code", ErrorTable.Of(normal.Code).Name));
+            new KeyValuePair<string, object?>("code", ErrorTable.Of(normal.Code).Name)
+        );
     }
 
     public void Dispose() => _meter.Dispose();

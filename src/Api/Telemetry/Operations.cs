@@ -10,8 +10,8 @@ namespace GrainDb.Api.Telemetry;
 internal delegate ValueTask<Failure?> Operation(HttpContext context);
 
 /// <summary>
-/// Runs data operations: limits how many run at once, writes failures as problem documents, and measures the duration. The routes are plain
-/// request delegates, because parameter binding by reflection would cost more than the operation.
+/// Runs data operations: limits how many run at once, writes failures as problem documents, and measures the duration.
+/// The routes are plain request delegates, because parameter binding by reflection would cost more than the operation.
 /// </summary>
 internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
 {
@@ -25,9 +25,10 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
         Failure? failure;
         try
         {
-            failure = Interlocked.Increment(ref _running) > options.MaxConcurrentOperations
-                ? Overloaded()
-                : await operation(context);
+            failure =
+                Interlocked.Increment(ref _running) > options.MaxConcurrentOperations
+                    ? Overloaded()
+                    : await operation(context);
         }
         catch (GrainDbException exception)
         {
@@ -54,10 +55,13 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
         instruments.Record(name, failure, started);
     }
 
-    private Failure Overloaded() => Failure.NotApplied(
-        ErrorCode.Overloaded,
-        $"This node already handles {options.MaxConcurrentOperations} operations, which is its limit. Try again later or use another node.") with
-    {
-        RetryAfter = TimeSpan.FromSeconds(1),
-    };
+    private Failure Overloaded() =>
+        Failure.NotApplied(
+            ErrorCode.Overloaded,
+            $"This node already handles {options.MaxConcurrentOperations} operations, which is its limit. "
+                + "Try again later or use another node."
+        ) with
+        {
+            RetryAfter = TimeSpan.FromSeconds(1),
+        };
 }

@@ -29,13 +29,17 @@ internal sealed class TopologyApi(IClusterTopology topology, ApiOptions options)
         return Accepted(await topology.SetWeightAsync(name, weight, deadline.Token));
     }
 
-    public Task<Accepted<OperationView>> DrainAsync(string name, HttpContext context) => BeginAsync(context, token => topology.DrainAsync(name, token));
+    public Task<Accepted<OperationView>> DrainAsync(string name, HttpContext context) =>
+        BeginAsync(context, token => topology.DrainAsync(name, token));
 
-    public Task<Accepted<OperationView>> ActivateAsync(string name, HttpContext context) => BeginAsync(context, token => topology.ActivateAsync(name, token));
+    public Task<Accepted<OperationView>> ActivateAsync(string name, HttpContext context) =>
+        BeginAsync(context, token => topology.ActivateAsync(name, token));
 
-    public Task<Accepted<OperationView>> DecommissionAsync(string name, HttpContext context) => BeginAsync(context, token => topology.DecommissionAsync(name, token));
+    public Task<Accepted<OperationView>> DecommissionAsync(string name, HttpContext context) =>
+        BeginAsync(context, token => topology.DecommissionAsync(name, token));
 
-    public Task<Accepted<OperationView>> CommitPlanAsync(string id, HttpContext context) => BeginAsync(context, token => topology.CommitPlanAsync(id, token));
+    public Task<Accepted<OperationView>> CommitPlanAsync(string id, HttpContext context) =>
+        BeginAsync(context, token => topology.CommitPlanAsync(id, token));
 
     public async Task<Ok<OperationList>> ListAsync(HttpContext context)
     {
@@ -75,14 +79,22 @@ internal sealed class TopologyApi(IClusterTopology topology, ApiOptions options)
         return TypedResults.Ok(new BalancerView(isOn));
     }
 
-    private static async Task<Accepted<OperationView>> BeginAsync(HttpContext context, Func<CancellationToken, Task<OperationView>> begin)
+    private static async Task<Accepted<OperationView>> BeginAsync(
+        HttpContext context,
+        Func<CancellationToken, Task<OperationView>> begin
+    )
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
         return Accepted(await begin(deadline.Token));
     }
 
-    private static Accepted<OperationView> Accepted(OperationView operation) => TypedResults.Accepted($"/v1/operations/{operation.Id}", operation);
+    private static Accepted<OperationView> Accepted(OperationView operation) =>
+        TypedResults.Accepted($"/v1/operations/{operation.Id}", operation);
 
-    private static GrainDbException NotFound(string id) => BadInput.Of(ErrorCode.OperationNotFound, $"There is no operation '{QueryParameters.Shorten(id)}', or it ended long ago.");
+    private static GrainDbException NotFound(string id) =>
+        BadInput.Of(
+            ErrorCode.OperationNotFound,
+            $"There is no operation '{QueryParameters.Shorten(id)}', or it ended long ago."
+        );
 }

@@ -21,7 +21,8 @@ public sealed record BalancerBody
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    AllowDuplicateProperties = false)]
+    AllowDuplicateProperties = false
+)]
 [JsonSerializable(typeof(NodeBody))]
 [JsonSerializable(typeof(BalancerBody))]
 internal sealed partial class TopologyJson : JsonSerializerContext;

@@ -14,44 +14,89 @@ internal static class TopologyRoutes
 
     public static void MapTopology(this IEndpointRouteBuilder routes, TopologyApi api)
     {
-        var group = routes.MapGroup("/v1").WithTags("Topology").WithHeader(KeyRequest.TimeoutHeader, "Budget, 10s by default, 60s at most.")
+        var group = routes
+            .MapGroup("/v1")
+            .WithTags("Topology")
+            .WithHeader(KeyRequest.TimeoutHeader, "Budget, 10s by default, 60s at most.")
             .WithErrors(ErrorCode.Unavailable, ErrorCode.OutcomeUnknown);
-        group.MapPatch("/nodes/{name}", api.PatchNodeAsync).WithName("patchNode").WithSummary("Change a node's weight")
+        group
+            .MapPatch("/nodes/{name}", api.PatchNodeAsync)
+            .WithName("patchNode")
+            .WithSummary("Change a node's weight")
             .WithPath("name", "Its stable name.")
             .WithJsonBody(typeof(NodeBody), required: true)
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
-        group.MapPost("/nodes/{name}/drain", api.DrainAsync).WithName("drainNode").WithSummary("Drain a node").WithDescription("Its ranges move to other nodes. It stays up and takes no new ones.")
+        group
+            .MapPost("/nodes/{name}/drain", api.DrainAsync)
+            .WithName("drainNode")
+            .WithSummary("Drain a node")
+            .WithDescription("Its ranges move to other nodes. It stays up and takes no new ones.")
             .WithPath("name", "Its stable name.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.WouldLoseReplicas);
-        group.MapPost("/nodes/{name}/activate", api.ActivateAsync).WithName("activateNode").WithSummary("Activate a node").WithDescription("A node that was drained takes its share again.")
+        group
+            .MapPost("/nodes/{name}/activate", api.ActivateAsync)
+            .WithName("activateNode")
+            .WithSummary("Activate a node")
+            .WithDescription("A node that was drained takes its share again.")
             .WithPath("name", "Its stable name.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound);
-        group.MapPost("/nodes/{name}/decommission", api.DecommissionAsync).WithName("decommissionNode").WithSummary("Remove a node for good")
-            .WithDescription("It is drained. When the operation is done, its process can be stopped for good, and its name is free.")
+        group
+            .MapPost("/nodes/{name}/decommission", api.DecommissionAsync)
+            .WithName("decommissionNode")
+            .WithSummary("Remove a node for good")
+            .WithDescription(
+                "It is drained. When the operation is done, its process can be stopped for good, and its name is free."
+            )
             .WithPath("name", "Its stable name.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.WouldLoseReplicas);
-        group.MapPost("/ring/plan/{id}/commit", api.CommitPlanAsync).WithName("commitPlan").WithSummary("Carry out a plan").WithDescription("Exactly as it was made, or not at all.")
+        group
+            .MapPost("/ring/plan/{id}/commit", api.CommitPlanAsync)
+            .WithName("commitPlan")
+            .WithSummary("Carry out a plan")
+            .WithDescription("Exactly as it was made, or not at all.")
             .WithPath("id", "The plan's id.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.PlanNotFound, ErrorCode.PlanOutdated, ErrorCode.WouldLoseReplicas);
-        group.MapGet("/operations", (Delegate)api.ListAsync).WithName("listOperations").WithSummary("List operations").WithDescription("Those that run and the last that ended, the newest first.")
+        group
+            .MapGet("/operations", (Delegate)api.ListAsync)
+            .WithName("listOperations")
+            .WithSummary("List operations")
+            .WithDescription("Those that run and the last that ended, the newest first.")
             .WithAnswer(StatusCodes.Status200OK, "The operations.", typeof(OperationList));
-        group.MapGet("/operations/{id}", api.GetAsync).WithName("getOperation").WithSummary("Get an operation")
+        group
+            .MapGet("/operations/{id}", api.GetAsync)
+            .WithName("getOperation")
+            .WithSummary("Get an operation")
             .WithPath("id", "Its id.")
-            .WithAnswer(StatusCodes.Status200OK, "The operation, with the progress of every range.", typeof(OperationView))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The operation, with the progress of every range.",
+                typeof(OperationView)
+            )
             .WithErrors(ErrorCode.OperationNotFound);
-        group.MapDelete("/operations/{id}", api.CancelAsync).WithName("cancelOperation").WithSummary("Cancel an operation")
-            .WithDescription("Ranges that have moved stay where they are. A node that was being drained takes ranges again.")
+        group
+            .MapDelete("/operations/{id}", api.CancelAsync)
+            .WithName("cancelOperation")
+            .WithSummary("Cancel an operation")
+            .WithDescription(
+                "Ranges that have moved stay where they are. A node that was being drained takes ranges again."
+            )
             .WithPath("id", "Its id.")
             .WithAnswer(StatusCodes.Status200OK, "The operation as it is now.", typeof(OperationView))
             .WithErrors(ErrorCode.OperationNotFound);
-        group.MapGet("/admin/balancer", (Delegate)api.GetBalancerAsync).WithName("getBalancer").WithSummary("Get the balancer's switch")
+        group
+            .MapGet("/admin/balancer", (Delegate)api.GetBalancerAsync)
+            .WithName("getBalancer")
+            .WithSummary("Get the balancer's switch")
             .WithAnswer(StatusCodes.Status200OK, "Whether it is on.", typeof(BalancerView));
-        group.MapPatch("/admin/balancer", (Delegate)api.PatchBalancerAsync).WithName("patchBalancer").WithSummary("Turn the balancer on or off")
+        group
+            .MapPatch("/admin/balancer", (Delegate)api.PatchBalancerAsync)
+            .WithName("patchBalancer")
+            .WithSummary("Turn the balancer on or off")
             .WithDescription("Drains and repairs go on while it is off.")
             .WithJsonBody(typeof(BalancerBody), required: true)
             .WithAnswer(StatusCodes.Status200OK, "Whether it is on.", typeof(BalancerView))

@@ -7,10 +7,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Transactions;
 
-/// <summary>Writes the answer of a one-request transaction: one result per read in order, then, if it committed, one per write.</summary>
+/// <summary>
+/// Writes the answer of a one-request transaction: one result per read in order, then, if it committed, one per write.
+/// </summary>
 internal static class TransactAnswers
 {
-    public static async Task WriteAsync(HttpContext context, TransactBody body, TransactRequest asked, TransactResult result)
+    public static async Task WriteAsync(
+        HttpContext context,
+        TransactBody body,
+        TransactRequest asked,
+        TransactResult result
+    )
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -22,7 +29,8 @@ internal static class TransactAnswers
             WriteFailedChecks(writer.Json, body, result.FailedChecks);
 
         writer.Json.WriteStartArray("results"u8);
-        // Stored answers have no expiry. So leave it out with an idempotency key, because a repetition must get the same answer.
+        // Stored answers have no expiry. So leave it out with an idempotency key, because a repetition must get the
+        // same answer.
         var hasExpiry = asked.Idempotency is null;
         foreach (var read in result.Reads)
             await WriteReadAsync(writer, hasExpiry ? read : WithoutExpiry(read));
@@ -79,11 +87,12 @@ internal static class TransactAnswers
             writer.WriteString(name, text);
     }
 
-    private static TransactFound WithoutExpiry(TransactFound read) => new()
-    {
-        Item = read.Item is { } item ? item with { ExpiresAt = default } : null,
-        Rows = read.Rows is { } rows ? [.. rows.Select(row => row with { ExpiresAt = default })] : null,
-    };
+    private static TransactFound WithoutExpiry(TransactFound read) =>
+        new()
+        {
+            Item = read.Item is { } item ? item with { ExpiresAt = default } : null,
+            Rows = read.Rows is { } rows ? [.. rows.Select(row => row with { ExpiresAt = default })] : null,
+        };
 
     private static async ValueTask WriteReadAsync(PacedJsonWriter writer, TransactFound read)
     {

@@ -31,7 +31,12 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         if (!IsComplete(asked, result))
             return Incomplete(result);
         if (asked.Writes.Count > 0 && result.Committed)
-            KeyHeaders.SetCommitted(context.Response.Headers, result.CommitTimestamp, result.Repeated is not null, request.Session);
+            KeyHeaders.SetCommitted(
+                context.Response.Headers,
+                result.CommitTimestamp,
+                result.Repeated is not null,
+                request.Session
+            );
         else if (!result.CommitTimestamp.IsZero)
             KeyHeaders.SetSnapshot(context.Response.Headers, result.CommitTimestamp, servedBy: null, request.Session);
         await TransactAnswers.WriteAsync(context, body, asked, result);
@@ -39,18 +44,24 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
     }
 
     /// <summary>
-    /// Whether the result has all reads and increments. If an answer inside the cluster is lost, the store repeats the request. A range that had
-    /// already committed the transaction then knows its commit, but not its reads.
+    /// Whether the result has all reads and increments. If an answer inside the cluster is lost, the store repeats the
+    /// request. A range that had already committed the transaction then knows its commit, but not its reads.
     /// </summary>
     private static bool IsComplete(TransactRequest asked, TransactResult result) =>
         result.Reads.Count == asked.Reads.Count
-        && (!result.Committed || asked.Writes.All(write => write.Increment is null) || result.Increments.Count == asked.Writes.Count);
+        && (
+            !result.Committed
+            || asked.Writes.All(write => write.Increment is null)
+            || result.Increments.Count == asked.Writes.Count
+        );
 
-    private static Failure Incomplete(TransactResult result) => Failure.Unknown(
-        ErrorCode.OutcomeUnknown,
-        $"The transaction may have committed, but its results were lost, because only requests with {IdempotencyKey.Header} store them. "
-        + $"GET /v1/txn/{result.Transaction} returns the outcome.") with
-    {
-        Transaction = result.Transaction,
-    };
+    private static Failure Incomplete(TransactResult result) =>
+        Failure.Unknown(
+            ErrorCode.OutcomeUnknown,
+            "The transaction may have committed, but its results were lost, because only requests with "
+                + $"{IdempotencyKey.Header} store them. GET /v1/txn/{result.Transaction} returns the outcome."
+        ) with
+        {
+            Transaction = result.Transaction,
+        };
 }

@@ -7,7 +7,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Transactions;
 
-/// <summary>Converts the body of <c>POST /v1/transact</c> to a request. Every error names the place in the body.</summary>
+/// <summary>
+/// Converts the body of <c>POST /v1/transact</c> to a request. Every error names the place in the body.
+/// </summary>
 internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
 {
     private const string Checks = "checks";
@@ -42,11 +44,15 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         RequireAtMost(TransactionLimits.MaxChecksOrReads, Reads, reads);
         RequireAtMost(TransactionLimits.MaxWrites, Writes, writes);
         if (isRepeatable && writes == 0)
-            throw BadInput.Request($"{Idempotency.IdempotencyKey.Header} needs writes: "
-                + "a transaction without writes changes nothing, so you can repeat it without a key.");
+            throw BadInput.Request(
+                $"{Idempotency.IdempotencyKey.Header} needs writes: "
+                    + "a transaction without writes changes nothing, so you can repeat it without a key."
+            );
         if (isRepeatable && writes > TransactAnswer.MaxWrites)
-            throw TooLarge($"{Writes} has {writes} entries; with {Idempotency.IdempotencyKey.Header} the limit is {TransactAnswer.MaxWrites}, "
-                + "so that the answer can be stored.");
+            throw TooLarge(
+                $"{Writes} has {writes} entries; with {Idempotency.IdempotencyKey.Header} the limit is "
+                    + $"{TransactAnswer.MaxWrites}, so that the answer can be stored."
+            );
     }
 
     private static void RequireAtMost(int limit, string member, int count)
@@ -59,10 +65,14 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
     {
         var rows = request.Checks.Count + request.Reads.Sum(read => read.IsScan ? (long)read.Limit : 1);
         if (rows > TransactionLimits.MaxReads)
-            throw TooLarge($"{Checks} and {Reads} ask for up to {rows} rows together; the limit is {TransactionLimits.MaxReads}.");
+            throw TooLarge(
+                $"{Checks} and {Reads} ask for up to {rows} rows together; the limit is {TransactionLimits.MaxReads}."
+            );
         var bytes = request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length);
         if (bytes > TransactionLimits.MaxBytes)
-            throw TooLarge($"{Writes} has {bytes} bytes of keys and values; the limit is {TransactionLimits.MaxBytes}.");
+            throw TooLarge(
+                $"{Writes} has {bytes} bytes of keys and values; the limit is {TransactionLimits.MaxBytes}."
+            );
     }
 
     private static void RefuseDuplicates(IReadOnlyList<TransactWrite> writes)
@@ -72,7 +82,13 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         {
             // Latin-1 gives every byte its own character, so equal strings are equal keys.
             if (!seen.TryAdd((writes[i].Keyspace, Encoding.Latin1.GetString(writes[i].Write.Key.Span)), i))
-                throw Wrong(Writes, i, $"writes the same key as $.{Writes}[{seen[(writes[i].Keyspace, Encoding.Latin1.GetString(writes[i].Write.Key.Span))]}]; the keys must be distinct");
+                throw Wrong(
+                    Writes,
+                    i,
+                    $"writes the same key as $.{Writes}["
+                        + $"{seen[(writes[i].Keyspace, Encoding.Latin1.GetString(writes[i].Write.Key.Span))]}]; "
+                        + "the keys must be distinct"
+                );
         }
     }
 
@@ -88,9 +104,15 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             {
                 bound[i] = bind(body, i);
             }
-            catch (GrainDbException refused) when (!refused.Failure.Detail.StartsWith("The JSON body is wrong", StringComparison.Ordinal))
+            catch (GrainDbException refused)
+                when (!refused.Failure.Detail.StartsWith("The JSON body is wrong", StringComparison.Ordinal))
             {
-                throw new GrainDbException(refused.Failure with { Detail = $"$.{member}[{i}]: {refused.Failure.Detail}" });
+                throw new GrainDbException(
+                    refused.Failure with
+                    {
+                        Detail = $"$.{member}[{i}]: {refused.Failure.Detail}",
+                    }
+                );
             }
         }
 
@@ -101,24 +123,56 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
     {
         RequireShape(Checks, index, JsonOperands.AddressProblem(body.Keyspace, body.Key, body.Key64));
         var values = JsonOperands.CountValues(body.Value, body.Json, body.Value64);
-        if ((body.Version is null ? 0 : 1) + (body.Exists is null ? 0 : 1) + (body.AtLeast is null ? 0 : 1) + (body.AtMost is null ? 0 : 1) + values != 1)
-            throw Wrong(Checks, index, "needs exactly one of version, exists, value, json, value64, atLeast and atMost");
+        if (
+            (body.Version is null ? 0 : 1)
+                + (body.Exists is null ? 0 : 1)
+                + (body.AtLeast is null ? 0 : 1)
+                + (body.AtMost is null ? 0 : 1)
+                + values
+            != 1
+        )
+            throw Wrong(
+                Checks,
+                index,
+                "needs exactly one of version, exists, value, json, value64, atLeast and atMost"
+            );
         var (keyspace, key) = JsonOperands.Address(body.Keyspace!, body.Key, body.Key64, write: false);
         if (body.Version is not null)
         {
             return EntityTags.TryParseVersion(body.Version, quoted: false, out var version)
                 ? new TransactCheck(keyspace, key, CheckKind.VersionEquals, version, default)
-                : throw BadInput.Request($"version is '{QueryParameters.Shorten(body.Version)}'; it must be 16 hex digits, as in results and ETag.");
+                : throw BadInput.Request(
+                    $"version is '{QueryParameters.Shorten(body.Version)}'; "
+                        + "it must be 16 hex digits, as in results and ETag."
+                );
         }
 
         if ((body.AtLeast ?? body.AtMost) is { } bound)
-            return new TransactCheck(keyspace, key, body.AtLeast is null ? CheckKind.AtMost : CheckKind.AtLeast, Timestamp.Zero, default) { Bound = bound };
+            return new TransactCheck(
+                keyspace,
+                key,
+                body.AtLeast is null ? CheckKind.AtMost : CheckKind.AtLeast,
+                Timestamp.Zero,
+                default
+            )
+            {
+                Bound = bound,
+            };
         if (body.Exists is { } exists)
-            return new TransactCheck(keyspace, key, exists ? CheckKind.Exists : CheckKind.NotExists, Timestamp.Zero, default);
+            return new TransactCheck(
+                keyspace,
+                key,
+                exists ? CheckKind.Exists : CheckKind.NotExists,
+                Timestamp.Zero,
+                default
+            );
         var value = JsonOperands.Value(body.Value, body.Json, body.Value64);
         return value.Length <= maxValueBytes
             ? new TransactCheck(keyspace, key, CheckKind.ValueEquals, Timestamp.Zero, value)
-            : throw BadInput.Of(ErrorCode.ValueTooLarge, $"The value has {value.Length} bytes; the limit is {maxValueBytes}.");
+            : throw BadInput.Of(
+                ErrorCode.ValueTooLarge,
+                $"The value has {value.Length} bytes; the limit is {maxValueBytes}."
+            );
     }
 
     private TransactRead BindRead(TransactReadBody body, int index)
@@ -139,7 +193,10 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         KeyAddress.CheckKeyspace(body.Keyspace);
         var prefix = JsonOperands.Bytes(body.Prefix, body.Prefix64, "prefix64");
         if (prefix.Length > KeyLimits.MaxKeyBytes)
-            throw BadInput.Of(ErrorCode.KeyTooLarge, $"The prefix has {prefix.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}.");
+            throw BadInput.Of(
+                ErrorCode.KeyTooLarge,
+                $"The prefix has {prefix.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}."
+            );
         var limit = body.Limit ?? KeyLimits.DefaultScanLimit;
         return limit is >= 1 and <= KeyLimits.MaxScanLimit
             ? new TransactRead(body.Keyspace, prefix, IsScan: true, ScanQuery.EndOfPrefix(prefix), limit)
@@ -156,13 +213,26 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         {
             RequireShape(Writes, index, JsonOperands.AddressProblem(delete.Keyspace, delete.Key, delete.Key64));
             var (keyspace, key) = JsonOperands.Address(delete.Keyspace!, delete.Key, delete.Key64, write: true);
-            return new TransactWrite(keyspace, new KeyWrite(key, WriteKind.Delete, default, "", WriteCondition.None, TimeToLive: null), Increment: null);
+            return new TransactWrite(
+                keyspace,
+                new KeyWrite(key, WriteKind.Delete, default, "", WriteCondition.None, TimeToLive: null),
+                Increment: null
+            );
         }
 
         var increment = body.Increment!;
         RequireShape(Writes, index, JsonOperands.AddressProblem(increment.Keyspace, increment.Key, increment.Key64));
-        var (counters, counter) = JsonOperands.Address(increment.Keyspace!, increment.Key, increment.Key64, write: true);
-        return new TransactWrite(counters, new KeyWrite(counter, WriteKind.Put, default, "", WriteCondition.None, TimeToLive.Parse(increment.Ttl)), increment.By ?? 1);
+        var (counters, counter) = JsonOperands.Address(
+            increment.Keyspace!,
+            increment.Key,
+            increment.Key64,
+            write: true
+        );
+        return new TransactWrite(
+            counters,
+            new KeyWrite(counter, WriteKind.Put, default, "", WriteCondition.None, TimeToLive.Parse(increment.Ttl)),
+            increment.By ?? 1
+        );
     }
 
     private TransactWrite BindPut(TransactPut put, int index)
@@ -171,8 +241,18 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         if (!JsonOperands.HasOneValue(put.Value, put.Json, put.Value64))
             throw Wrong(Writes, index, "needs exactly one of value, json and value64");
         var (keyspace, key) = JsonOperands.Address(put.Keyspace!, put.Key, put.Key64, write: true);
-        var (value, contentType) = JsonOperands.Stored(put.Value, put.Json, put.Value64, put.ContentType, maxValueBytes);
-        return new TransactWrite(keyspace, new KeyWrite(key, WriteKind.Put, value, contentType, WriteCondition.None, TimeToLive.Parse(put.Ttl)), Increment: null);
+        var (value, contentType) = JsonOperands.Stored(
+            put.Value,
+            put.Json,
+            put.Value64,
+            put.ContentType,
+            maxValueBytes
+        );
+        return new TransactWrite(
+            keyspace,
+            new KeyWrite(key, WriteKind.Put, value, contentType, WriteCondition.None, TimeToLive.Parse(put.Ttl)),
+            Increment: null
+        );
     }
 
     private static void RequireShape(string member, int index, string? problem)
@@ -181,7 +261,8 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             throw Wrong(member, index, problem);
     }
 
-    private static GrainDbException Wrong(string member, int index, string what) => BadInput.Request($"The JSON body is wrong at $.{member}[{index}]: it {what}.");
+    private static GrainDbException Wrong(string member, int index, string what) =>
+        BadInput.Request($"The JSON body is wrong at $.{member}[{index}]: it {what}.");
 
     private static GrainDbException TooLarge(string detail) => BadInput.Of(ErrorCode.TransactionTooLarge, detail);
 }

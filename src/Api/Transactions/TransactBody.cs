@@ -7,17 +7,25 @@ namespace GrainDb.Api.Transactions;
 /// <summary>The body of <c>POST /v1/transact</c>.</summary>
 public sealed record TransactBody
 {
-    [Description("snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces. "
-        + "Under both, checks and increments still hold at the commit.")]
+    [Description(
+        "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces. "
+            + "Under both, checks and increments still hold at the commit."
+    )]
     public string? Isolation { get; init; }
 
-    [Description("At most 1000 checks that must all hold, or nothing is written. Checks and reads together can have at most 10000 rows.")]
+    [Description(
+        "At most 1000 checks that must all hold, or nothing is written. "
+            + "Checks and reads together can have at most 10000 rows."
+    )]
     public List<TransactCheckBody?>? Checks { get; init; }
 
     [Description("At most 1000 reads, from the state before the writes.")]
     public List<TransactReadBody?>? Reads { get; init; }
 
-    [Description("At most 10000 writes of distinct keys with 16 MiB of keys and values. Each has exactly one of put, delete and increment.")]
+    [Description(
+        "At most 10000 writes of distinct keys with 16 MiB of keys and values. "
+            + "Each has exactly one of put, delete and increment."
+    )]
     public List<TransactWriteBody?>? Writes { get; init; }
 
     [Description("The snapshot to read: a timestamp or an RFC 3339 time. Cannot be combined with writes.")]
@@ -42,7 +50,10 @@ public sealed record TransactCheckBody : KeyOperand
     [Description("The key must have exactly this value, as base64 or base64url.")]
     public string? Value64 { get; init; }
 
-    [Description("The key's integer must be at least this. Integers are stored as increments store them. An absent key counts as 0. Other values fail the check.")]
+    [Description(
+        "The key's integer must be at least this. Integers are stored as increments store them. "
+            + "An absent key counts as 0. Other values fail the check."
+    )]
     public long? AtLeast { get; init; }
 
     [Description("The key's integer must be at most this.")]
@@ -78,7 +89,10 @@ public sealed record TransactPut : PutOperand;
 /// <summary>Deletes a key; succeeds also when it is absent.</summary>
 public sealed record TransactDelete : KeyOperand;
 
-/// <summary>Adds to a 64-bit integer, which is stored as UTF-8 decimal text. An absent key counts as 0. Media type and expiry do not change.</summary>
+/// <summary>
+/// Adds to a 64-bit integer, which is stored as UTF-8 decimal text. An absent key counts as 0. Media type and expiry do
+/// not change.
+/// </summary>
 public sealed record TransactIncrement : KeyOperand
 {
     [Description("The amount to add; 1 by default, can be negative.")]

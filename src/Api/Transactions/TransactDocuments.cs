@@ -9,9 +9,15 @@ namespace GrainDb.Api.Transactions;
 /// <summary>The answer of a one-request transaction.</summary>
 public sealed record TransactResults(
     bool Committed,
-    [property: Description("If committed: the version of every key written; without writes, the snapshot that was read. Otherwise absent.")] string? CommitTimestamp,
-    [property: Description("If not committed: the checks that did not hold. Otherwise absent.")] IReadOnlyList<FailedCheck>? FailedChecks,
-    [property: Description("One result per read in order, then, if committed, one per write in order.")] IReadOnlyList<TransactResultRow> Results);
+    [property: Description(
+        "If committed: the version of every key written; without writes, the snapshot that was read. Otherwise absent."
+    )]
+        string? CommitTimestamp,
+    [property: Description("If not committed: the checks that did not hold. Otherwise absent.")]
+        IReadOnlyList<FailedCheck>? FailedChecks,
+    [property: Description("One result per read in order, then, if committed, one per write in order.")]
+        IReadOnlyList<TransactResultRow> Results
+);
 
 /// <summary>A check that did not hold.</summary>
 public sealed record FailedCheck(
@@ -23,21 +29,26 @@ public sealed record FailedCheck(
     bool? Exists,
     string? Value,
     JsonElement? Json,
-    string? Value64);
+    string? Value64
+);
 
 /// <summary>
-/// The result of one read or write. A read of a key has found, and for an existing key also version, contentType and its value. A read of a
-/// prefix has items. A write has version, and an increment also its new value.
+/// The result of one read or write. A read of a key has found, and for an existing key also version, contentType and
+/// its value. A read of a prefix has items. A write has version, and an increment also its new value.
 /// </summary>
 public sealed record TransactResultRow(
     bool? Found,
     string? Version,
     string? ContentType,
-    [property: Description("Of a read: the value, if it is UTF-8. Of an increment: the new value, a number.")] JsonElement? Value,
+    [property: Description("Of a read: the value, if it is UTF-8. Of an increment: the new value, a number.")]
+        JsonElement? Value,
     JsonElement? Json,
     string? Value64,
-    IReadOnlyList<ScanRow>? Items)
+    IReadOnlyList<ScanRow>? Items
+)
 {
-    [Description("Of a read: when the key expires, RFC 3339. Absent for never, and in requests with an Idempotency-Key.")]
+    [Description(
+        "Of a read: when the key expires, RFC 3339. Absent for never, and in requests with an Idempotency-Key."
+    )]
     public string? ExpiresAt { get; init; }
 }

@@ -5,7 +5,10 @@ namespace GrainDb.Api.Transactions;
 /// <summary>The body of <c>POST /v1/txn</c>.</summary>
 public sealed record TransactionBody
 {
-    [Description("snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces, determined at its commit.")]
+    [Description(
+        "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces, "
+            + "determined at its commit."
+    )]
     public string? Isolation { get; init; }
 
     [Description("Whether the transaction only reads. It then never conflicts. false by default.")]
@@ -14,7 +17,10 @@ public sealed record TransactionBody
     [Description("With readOnly: the snapshot to read, a timestamp or an RFC 3339 time. By default now.")]
     public string? AsOf { get; init; }
 
-    [Description("Time limit of the transaction: 1s to 60s, 30s by default. The node rolls it back earlier if it gets no request for 15s.")]
+    [Description(
+        "Time limit of the transaction: 1s to 60s, 30s by default. "
+            + "The node rolls it back earlier if it gets no request for 15s."
+    )]
     public string? Timeout { get; init; }
 }
 

@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Transactions;
 
 /// <summary>
-/// Reads and writes keys in an interactive transaction. Requests and answers are the same as outside transactions, except that reads use the
-/// transaction's snapshot, and writes have no version before its commit.
+/// Reads and writes keys in an interactive transaction. Requests and answers are the same as outside transactions,
+/// except that reads use the transaction's snapshot, and writes have no version before its commit.
 /// </summary>
 internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOptions options)
 {
@@ -18,7 +18,13 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
         var request = Read(context, write: false, KeyRequest.Key64Parameter);
         var key = request.RequireKey();
         var precondition = EntityTags.ReadPrecondition(context.Request.Headers);
-        var result = await transactions.ReadAsync(request.Transaction, request.Keyspace, key, request.Timeout, context.RequestAborted);
+        var result = await transactions.ReadAsync(
+            request.Transaction,
+            request.Keyspace,
+            key,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return result.Failure;
         KeyHeaders.SetSnapshot(context.Response.Headers, result.ReadTimestamp, result.ServedBy, request.Session);
@@ -32,15 +38,24 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
         var exact = request.Query.Flag(ScanQueries.ExactParameter);
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
-        // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its writes.
+        // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its
+        // writes.
         var hash = ScanCursor.Hash($"{request.Transaction}/{request.Keyspace}", query);
         if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
             query = query with { ResumeKey = ScanCursor.Parse(SealedCursor.Open(caller, text), hash).ResumeKey };
 
-        var result = await transactions.ScanAsync(request.Transaction, request.Keyspace, query, request.Timeout, context.RequestAborted);
+        var result = await transactions.ScanAsync(
+            request.Transaction,
+            request.Keyspace,
+            query,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return GoneCursor.Of(result.Failure, request.Keyspace, continues: query.ResumeKey is not null);
-        var next = result.ResumeKey is { } resume ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format()) : null;
+        var next = result.ResumeKey is { } resume
+            ? SealedCursor.Seal(caller, new ScanCursor(hash, result.ReadTimestamp, resume).Format())
+            : null;
         KeyHeaders.SetSnapshot(context.Response.Headers, result.ReadTimestamp, result.ServedBy, request.Session);
         await ScanAnswers.WriteAsync(context, result, next, query.KeysOnly, exact);
         return null;
@@ -49,7 +64,11 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
     public async ValueTask<Failure?> PutAsync(HttpContext context)
     {
         var request = Read(context, write: true, KeyRequest.Key64Parameter, KeyWrites.TimeToLiveParameter);
-        return await WriteAsync(context, request, await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes));
+        return await WriteAsync(
+            context,
+            request,
+            await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes)
+        );
     }
 
     public ValueTask<Failure?> DeleteAsync(HttpContext context)
@@ -60,7 +79,16 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
 
     private async ValueTask<Failure?> WriteAsync(HttpContext context, KeyRequest request, KeyWrite write)
     {
-        if (await transactions.WriteAsync(request.Transaction, request.Keyspace, write, request.Timeout, context.RequestAborted) is { } failure)
+        if (
+            await transactions.WriteAsync(
+                request.Transaction,
+                request.Keyspace,
+                write,
+                request.Timeout,
+                context.RequestAborted
+            ) is
+            { } failure
+        )
             return failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;

@@ -17,10 +17,21 @@ internal static class TransactionRoutes
 
     private static readonly ErrorCode[] Bodies = [ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType];
     private static readonly ErrorCode[] Calls = [ErrorCode.Overloaded, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown];
-    private static readonly ErrorCode[] Open = [ErrorCode.TransactionNotFound, ErrorCode.TransactionExpired, ErrorCode.TransactionConflict, ErrorCode.TransactionTooLarge];
+    private static readonly ErrorCode[] Open =
+    [
+        ErrorCode.TransactionNotFound,
+        ErrorCode.TransactionExpired,
+        ErrorCode.TransactionConflict,
+        ErrorCode.TransactionTooLarge,
+    ];
 
     public static void MapTransactions(
-        this IEndpointRouteBuilder routes, Operations operations, TransactionsApi transactions, TransactionKeysApi keys, TransactApi transact)
+        this IEndpointRouteBuilder routes,
+        Operations operations,
+        TransactionsApi transactions,
+        TransactionKeysApi keys,
+        TransactApi transact
+    )
     {
         routes.MapBegin(operations.Endpoint("txn_begin", transactions.BeginAsync));
         routes.MapFind(operations.Endpoint("txn_find", transactions.FindAsync));
@@ -28,7 +39,10 @@ internal static class TransactionRoutes
         routes.MapRollback(operations.Endpoint("txn_rollback", transactions.RollbackAsync));
         routes.MapKeepAlive(operations.Endpoint("txn_keepalive", transactions.KeepAliveAsync));
 
-        var read = KeyRouteDocs.ReadOrScan(operations.Endpoint("txn_get", keys.GetAsync), operations.Endpoint("txn_scan", keys.ScanAsync));
+        var read = KeyRouteDocs.ReadOrScan(
+            operations.Endpoint("txn_get", keys.GetAsync),
+            operations.Endpoint("txn_scan", keys.ScanAsync)
+        );
         routes.MapGet(read);
         routes.MapScan(read);
         foreach (var inPath in new[] { true, false })
@@ -41,70 +55,138 @@ internal static class TransactionRoutes
     }
 
     private static void MapBegin(this IEndpointRouteBuilder routes, RequestDelegate begin) =>
-        routes.Map("POST", Root, begin).Described().WithName("beginTransaction")
-            .WithSummary("Begin a transaction").WithDescription("Begins an interactive transaction over any keys of strong keyspaces.")
+        routes
+            .Map("POST", Root, begin)
+            .Described()
+            .WithName("beginTransaction")
+            .WithSummary("Begin a transaction")
+            .WithDescription("Begins an interactive transaction over any keys of strong keyspaces.")
             .WithJsonBody(typeof(TransactionBody), required: false)
-            .WithAnswer(StatusCodes.Status201Created, "The transaction accepts reads and writes until expiresAt.", typeof(OpenTransaction))
+            .WithAnswer(
+                StatusCodes.Status201Created,
+                "The transaction accepts reads and writes until expiresAt.",
+                typeof(OpenTransaction)
+            )
             .WithResponseHeader("Location", "The transaction.")
             .WithErrors([.. Calls, .. Bodies, ErrorCode.SnapshotTooOld]);
 
     private static void MapFind(this IEndpointRouteBuilder routes, RequestDelegate find) =>
-        routes.Map("GET", One, find).Described().WithName("getTransaction").OfTransaction()
+        routes
+            .Map("GET", One, find)
+            .Described()
+            .WithName("getTransaction")
+            .OfTransaction()
             .WithSummary("Get a transaction")
-            .WithDescription("Returns the status of a transaction, until a minute after its time limit. "
-                + "Use it after outcome_unknown to find the outcome of a commit. Any node can answer.")
+            .WithDescription(
+                "Returns the status of a transaction, until a minute after its time limit. "
+                    + "Use it after outcome_unknown to find the outcome of a commit. Any node can answer."
+            )
             .WithAnswer(StatusCodes.Status200OK, "The status.", typeof(TransactionState))
             .WithErrors([.. Calls, ErrorCode.TransactionNotFound]);
 
     private static void MapCommit(this IEndpointRouteBuilder routes, RequestDelegate commit) =>
-        routes.Map("POST", $"{One}/commit", commit).Described().WithName("commitTransaction").OfTransaction()
-            .WithSummary("Commit a transaction").WithDescription("Commits all writes at one timestamp, or none. A repeated request gets the same answer.")
+        routes
+            .Map("POST", $"{One}/commit", commit)
+            .Described()
+            .WithName("commitTransaction")
+            .OfTransaction()
+            .WithSummary("Commit a transaction")
+            .WithDescription("Commits all writes at one timestamp, or none. A repeated request gets the same answer.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithJsonBody(typeof(EmptyBody), required: false)
-            .WithAnswer(StatusCodes.Status200OK, "The transaction is committed and durable.", typeof(CommittedTransaction))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The transaction is committed and durable.",
+                typeof(CommittedTransaction)
+            )
             .WithResponseHeader(KeyHeaders.CommitTimestamp, "The version of every key written, 16 hex digits.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this commit.")
             .WithIdempotency()
-            .WithErrors([.. Calls, .. Bodies, .. Open, ErrorCode.VersionMismatch, ErrorCode.KeyspaceNotFound, ErrorCode.Corruption]);
+            .WithErrors([
+                .. Calls,
+                .. Bodies,
+                .. Open,
+                ErrorCode.VersionMismatch,
+                ErrorCode.KeyspaceNotFound,
+                ErrorCode.Corruption,
+            ]);
 
     private static void MapRollback(this IEndpointRouteBuilder routes, RequestDelegate rollback) =>
-        routes.Map("POST", $"{One}/rollback", rollback).Described().WithName("rollbackTransaction").OfTransaction()
-            .WithSummary("Roll a transaction back").WithDescription("Rolls the transaction back. Succeeds also if it is rolled back already.")
+        routes
+            .Map("POST", $"{One}/rollback", rollback)
+            .Described()
+            .WithName("rollbackTransaction")
+            .OfTransaction()
+            .WithSummary("Roll a transaction back")
+            .WithDescription("Rolls the transaction back. Succeeds also if it is rolled back already.")
             .WithJsonBody(typeof(EmptyBody), required: false)
             .WithAnswer(StatusCodes.Status204NoContent, "The transaction has no effect.")
-            .WithErrors([.. Calls, .. Bodies, ErrorCode.TransactionNotFound, ErrorCode.TransactionExpired, ErrorCode.TransactionConflict]);
+            .WithErrors([
+                .. Calls,
+                .. Bodies,
+                ErrorCode.TransactionNotFound,
+                ErrorCode.TransactionExpired,
+                ErrorCode.TransactionConflict,
+            ]);
 
     private static void MapKeepAlive(this IEndpointRouteBuilder routes, RequestDelegate keepAlive) =>
-        routes.Map("POST", $"{One}/keepalive", keepAlive).Described().WithName("keepTransactionAlive").OfTransaction()
-            .WithSummary("Keep a transaction open").WithDescription("Keeps an idle transaction open. Without a request for 15 s, the node rolls it back.")
+        routes
+            .Map("POST", $"{One}/keepalive", keepAlive)
+            .Described()
+            .WithName("keepTransactionAlive")
+            .OfTransaction()
+            .WithSummary("Keep a transaction open")
+            .WithDescription("Keeps an idle transaction open. Without a request for 15 s, the node rolls it back.")
             .WithJsonBody(typeof(EmptyBody), required: false)
             .WithAnswer(StatusCodes.Status200OK, "The transaction is still open.", typeof(OpenTransaction))
             .WithErrors([.. Calls, .. Bodies, ErrorCode.TransactionNotFound, ErrorCode.TransactionExpired]);
 
     private static void MapGet(this IEndpointRouteBuilder routes, RequestDelegate read) =>
-        routes.MapKey("GET", read, inPath: true, KeysRoot).Described().OfTransaction().Addressed(inPath: true, "getTransactionKey")
-            .WithSummary("Read a key in a transaction").WithDescription("Reads a key at the transaction's snapshot, or the transaction's own write.")
+        routes
+            .MapKey("GET", read, inPath: true, KeysRoot)
+            .Described()
+            .OfTransaction()
+            .Addressed(inPath: true, "getTransactionKey")
+            .WithSummary("Read a key in a transaction")
+            .WithDescription("Reads a key at the transaction's snapshot, or the transaction's own write.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
-            .WithRawAnswer(StatusCodes.Status200OK, "The bytes with their content type. Headers keep browsers from running them (nosniff, sandbox). "
-                + "The transaction's own writes have no ETag.")
+            .WithRawAnswer(
+                StatusCodes.Status200OK,
+                "The bytes with their content type. Headers keep browsers from running them (nosniff, sandbox). "
+                    + "The transaction's own writes have no ETag."
+            )
             .WithReadConditions()
             .WithSnapshotHeaders()
             .WithErrors([.. KeyRouteDocs.ReadErrors, .. Open, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapScan(this IEndpointRouteBuilder routes, RequestDelegate read) =>
-        routes.MapKey("GET", read, inPath: false, KeysRoot).Described().WithName("scanTransactionKeys").OfTransaction()
+        routes
+            .MapKey("GET", read, inPath: false, KeysRoot)
+            .Described()
+            .WithName("scanTransactionKeys")
+            .OfTransaction()
             .WithSummary("Scan in a transaction")
-            .WithDescription("Scans a keyspace at the transaction's snapshot, with its own writes. With key64 it reads only that key.")
+            .WithDescription(
+                "Scans a keyspace at the transaction's snapshot, with its own writes. "
+                    + "With key64 it reads only that key."
+            )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithScan()
             .WithSnapshotHeaders()
             .WithErrors([.. KeyRouteDocs.ReadErrors, .. Open, ErrorCode.KeyNotFound, ErrorCode.VersionMismatch]);
 
     private static void MapPut(this IEndpointRouteBuilder routes, RequestDelegate put, bool inPath) =>
-        routes.MapKey("PUT", put, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "putTransactionKey").Needs(Permission.ScopedWriter)
+        routes
+            .MapKey("PUT", put, inPath, KeysRoot)
+            .Described()
+            .OfTransaction()
+            .Addressed(inPath, "putTransactionKey")
+            .Needs(Permission.ScopedWriter)
             .WithSummary(KeyRouteDocs.Summary("Store a value in a transaction", inPath))
-            .WithDescription("Stores a value at the commit. Conditions are checked now, against the snapshot and the transaction's own writes, "
-                + "and again at the commit.")
+            .WithDescription(
+                "Stores a value at the commit. Conditions are checked now, "
+                    + "against the snapshot and the transaction's own writes, and again at the commit."
+            )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithWriteConditions()
             .WithHeader("Content-Type", KeyRouteDocs.ContentTypeText)
@@ -113,44 +195,75 @@ internal static class TransactionRoutes
             .WithErrors([.. KeyRouteDocs.WriteErrors, .. Open]);
 
     private static void MapDelete(this IEndpointRouteBuilder routes, RequestDelegate delete, bool inPath) =>
-        routes.MapKey("DELETE", delete, inPath, KeysRoot).Described().OfTransaction().Addressed(inPath, "deleteTransactionKey").Needs(Permission.ScopedWriter)
+        routes
+            .MapKey("DELETE", delete, inPath, KeysRoot)
+            .Described()
+            .OfTransaction()
+            .Addressed(inPath, "deleteTransactionKey")
+            .Needs(Permission.ScopedWriter)
             .WithSummary(KeyRouteDocs.Summary("Delete a key in a transaction", inPath))
-            .WithDescription("Deletes a key at the commit. Succeeds also if the key does not exist, unless you send If-Match.")
+            .WithDescription(
+                "Deletes a key at the commit. Succeeds also if the key does not exist, unless you send If-Match."
+            )
             .WithWriteConditions()
             .WithAnswer(StatusCodes.Status204NoContent, "The write is accepted.")
             .WithErrors([.. KeyRouteDocs.WriteErrors, .. Open]);
 
     private static void MapTransact(this IEndpointRouteBuilder routes, RequestDelegate transact) =>
-        routes.Map("POST", "/v1/transact", transact).Described().WithName("transact")
+        routes
+            .Map("POST", "/v1/transact", transact)
+            .Described()
+            .WithName("transact")
             .WithSummary("Run a whole transaction")
-            .WithDescription("Checks, reads and writes any keys of strong keyspaces as one transaction, in one request. After a conflict the node runs it again "
-                + "until the time limit.")
+            .WithDescription(
+                "Checks, reads and writes any keys of strong keyspaces as one transaction, in one request. "
+                    + "After a conflict the node runs it again until the time limit."
+            )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithJsonBody(typeof(TransactBody), required: true)
-            .WithAnswer(StatusCodes.Status200OK, "The transaction is committed and durable, "
-                + "or a check did not hold and nothing was written.", typeof(TransactResults))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The transaction is committed and durable, " + "or a check did not hold and nothing was written.",
+                typeof(TransactResults)
+            )
             .WithResponseHeader(KeyHeaders.CommitTimestamp, "With writes: the version of every key written.")
             .WithResponseHeader(KeyHeaders.ReadTimestamp, "Without writes: the snapshot that was read.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this commit or snapshot.")
             .WithIdempotency()
-            .WithErrors(
-            [
-                .. KeyRouteDocs.ReadErrors, .. Bodies, ErrorCode.Forbidden, ErrorCode.ValueTooLarge, ErrorCode.TransactionConflict, ErrorCode.TransactionTooLarge,
+            .WithErrors([
+                .. KeyRouteDocs.ReadErrors,
+                .. Bodies,
+                ErrorCode.Forbidden,
+                ErrorCode.ValueTooLarge,
+                ErrorCode.TransactionConflict,
+                ErrorCode.TransactionTooLarge,
                 ErrorCode.NotAnInteger,
             ]);
 
-    private static IEndpointConventionBuilder Map(this IEndpointRouteBuilder routes, string method, string pattern, RequestDelegate handler) =>
-        routes.MapMethods(pattern, [method], handler).WithMetadata(handler.Method);
+    private static IEndpointConventionBuilder Map(
+        this IEndpointRouteBuilder routes,
+        string method,
+        string pattern,
+        RequestDelegate handler
+    ) => routes.MapMethods(pattern, [method], handler).WithMetadata(handler.Method);
 
-    private static IEndpointConventionBuilder Described(this IEndpointConventionBuilder builder) => builder
-        .WithTags("Transactions")
-        .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s.");
+    private static IEndpointConventionBuilder Described(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithTags("Transactions")
+            .WithHeader(
+                KeyRequest.TimeoutHeader,
+                "Time limit of the operation, like 500ms or 2s: 10s by default, at most 60s."
+            );
 
     private static IEndpointConventionBuilder OfTransaction(this IEndpointConventionBuilder builder) =>
         builder.WithPath(TransactionRequest.IdParameter, "The transaction: 32 hex digits.");
 
-    private static IEndpointConventionBuilder WithSnapshotHeaders(this IEndpointConventionBuilder builder) => builder
-        .WithResponseHeader(KeyHeaders.ReadTimestamp, "The transaction's snapshot.")
-        .WithResponseHeader(KeyHeaders.ServedBy, "region=eu, range=17, node=node2, role=leader or follower; absent for the transaction's own writes.")
-        .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this snapshot.");
+    private static IEndpointConventionBuilder WithSnapshotHeaders(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithResponseHeader(KeyHeaders.ReadTimestamp, "The transaction's snapshot.")
+            .WithResponseHeader(
+                KeyHeaders.ServedBy,
+                "region=eu, range=17, node=node2, role=leader or follower; absent for the transaction's own writes."
+            )
+            .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this snapshot.");
 }

@@ -10,8 +10,10 @@ namespace GrainDb.Api.Transactions;
 /// <param name="ExpiresAt">When the node rolls it back if it has not ended, RFC 3339.</param>
 public sealed record OpenTransaction(
     string Id,
-    [property: Description("Its snapshot, which can still move up until the first read is answered.")] string ReadTimestamp,
-    [property: Description("When the node rolls it back if it has not ended, RFC 3339.")] string ExpiresAt)
+    [property: Description("Its snapshot, which can still move up until the first read is answered.")]
+        string ReadTimestamp,
+    [property: Description("When the node rolls it back if it has not ended, RFC 3339.")] string ExpiresAt
+)
 {
     internal static OpenTransaction Of(TransactionBegun begun) =>
         new(begun.Id.ToString(), begun.ReadTimestamp.ToString(), Requests.Rfc3339.Format(begun.ExpiresAt));
@@ -24,28 +26,43 @@ public sealed record OpenTransaction(
 /// <param name="Reason">Why it is aborted or unknown.</param>
 public sealed record TransactionState(
     string Id,
-    [property: Description("active, preparing, committed, aborted or unknown. After unknown, ask again later.")] string Status,
-    [property: Description("If committed: the version of every key written; otherwise absent."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? CommitTimestamp,
-    [property: Description("Why the transaction is aborted or unknown, for a person; otherwise absent."), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason)
+    [property: Description("active, preparing, committed, aborted or unknown. After unknown, ask again later.")]
+        string Status,
+    [property:
+        Description("If committed: the version of every key written; otherwise absent."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? CommitTimestamp,
+    [property:
+        Description("Why the transaction is aborted or unknown, for a person; otherwise absent."),
+        JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
+    ]
+        string? Reason
+)
 {
-    internal static TransactionState Of(TransactionView view) => new(
-        view.Id.ToString(),
-        NameOf(view.Status),
-        view.Status == TransactionStatus.Committed ? view.CommitTimestamp.ToString() : null,
-        view.Reason);
+    internal static TransactionState Of(TransactionView view) =>
+        new(
+            view.Id.ToString(),
+            NameOf(view.Status),
+            view.Status == TransactionStatus.Committed ? view.CommitTimestamp.ToString() : null,
+            view.Reason
+        );
 
-    private static string NameOf(TransactionStatus status) => status switch
-    {
-        TransactionStatus.Active => "active",
-        TransactionStatus.Preparing => "preparing",
-        TransactionStatus.Committed => "committed",
-        TransactionStatus.Aborted => "aborted",
-        TransactionStatus.Unknown => "unknown",
-        _ => throw new ArgumentOutOfRangeException(nameof(status), status, "Unknown status."),
-    };
+    private static string NameOf(TransactionStatus status) =>
+        status switch
+        {
+            TransactionStatus.Active => "active",
+            TransactionStatus.Preparing => "preparing",
+            TransactionStatus.Committed => "committed",
+            TransactionStatus.Aborted => "aborted",
+            TransactionStatus.Unknown => "unknown",
+            _ => throw new ArgumentOutOfRangeException(nameof(status), status, "Unknown status."),
+        };
 }
 
 /// <summary>A committed transaction.</summary>
 /// <param name="CommitTimestamp">The version of every key written; without writes, the transaction's snapshot.</param>
 public sealed record CommittedTransaction(
-    [property: Description("The version of every key written; without writes, the transaction's snapshot.")] string CommitTimestamp);
+    [property: Description("The version of every key written; without writes, the transaction's snapshot.")]
+        string CommitTimestamp
+);

@@ -8,16 +8,33 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Transactions;
 
-/// <summary>Begins, shows, keeps alive, commits and rolls back interactive transactions. <see cref="TransactionKeysApi"/> reads and writes their keys.</summary>
+/// <summary>
+/// Begins, shows, keeps alive, commits and rolls back interactive transactions. <see cref="TransactionKeysApi"/> reads
+/// and writes their keys.
+/// </summary>
 internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions options, TimeProvider time)
 {
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
 
     public async ValueTask<Failure?> BeginAsync(HttpContext context)
     {
-        var request = TransactionRequest.Read(context, refuseIdempotency: "you can simply begin another transaction, since one without a commit has no effect.");
-        var body = await JsonBody.ReadOptionalAsync(context, TransactionJson.Default.TransactionBody, options.MaxRequestBytes) ?? new TransactionBody();
-        var begun = await transactions.BeginAsync(Bind(body) with { Owner = Caller.Of(context)?.Key.Id }, request.Timeout, context.RequestAborted);
+        var request = TransactionRequest.Read(
+            context,
+            refuseIdempotency: "you can simply begin another transaction, since one without a commit has no effect."
+        );
+        var body = await JsonBody.ReadOptionalAsync(
+            context,
+            TransactionJson.Default.TransactionBody,
+            options.MaxRequestBytes
+        ) ?? new TransactionBody();
+        var begun = await transactions.BeginAsync(
+            Bind(body) with
+            {
+                Owner = Caller.Of(context)?.Key.Id,
+            },
+            request.Timeout,
+            context.RequestAborted
+        );
         if (begun.Failure is not null)
             return begun.Failure;
         context.Response.StatusCode = StatusCodes.Status201Created;
@@ -44,11 +61,19 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         var key = IdempotencyKey.Read(context);
         await RequireNoBodyAsync(context);
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
-        var result = await transactions.CommitAsync(request.Transaction, stamp, request.Timeout, context.RequestAborted);
+        var result = await transactions.CommitAsync(
+            request.Transaction,
+            stamp,
+            request.Timeout,
+            context.RequestAborted
+        );
         if (result.Failure is not null)
             return result.Failure;
         KeyHeaders.SetCommitted(context.Response.Headers, result.CommitTimestamp, result.IsRepeated, request.Session);
-        await context.Response.WriteAsJsonAsync(new CommittedTransaction(result.CommitTimestamp.ToString()), context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            new CommittedTransaction(result.CommitTimestamp.ToString()),
+            context.RequestAborted
+        );
         return null;
     }
 
@@ -56,7 +81,10 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: "you can repeat a rollback without it.");
         await RequireNoBodyAsync(context);
-        if (await transactions.RollbackAsync(request.Transaction, request.Timeout, context.RequestAborted) is { } failure)
+        if (
+            await transactions.RollbackAsync(request.Transaction, request.Timeout, context.RequestAborted) is
+            { } failure
+        )
             return failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
@@ -87,5 +115,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     }
 
     private static TimeSpan BindDuration(string? text) =>
-        text is null ? TransactionLimits.DefaultDuration : Duration.Read("timeout", text, MinDuration, TransactionLimits.MaxDuration);
+        text is null
+            ? TransactionLimits.DefaultDuration
+            : Duration.Read("timeout", text, MinDuration, TransactionLimits.MaxDuration);
 }

@@ -9,10 +9,13 @@ internal sealed class RevokeTokenVerb : Verb
     private readonly Argument<string> _id = new("ID") { Description = "The token's id, as in graindb tokens list." };
 
     public RevokeTokenVerb()
-        : base("revoke", """
+        : base(
+            "revoke",
+            """
             Revoke a join token. Nodes that have joined with it stay.
             Example: graindb tokens revoke 5d41c07be293
-            """) => Add(_id);
+            """
+        ) => Add(_id);
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
@@ -20,7 +23,10 @@ internal sealed class RevokeTokenVerb : Verb
         var id = context.Get(_id);
         if (id.Length != 12 || !id.All(char.IsAsciiHexDigit))
             throw new VerbException("The id of a token has 12 hex digits; graindb tokens list shows it.");
-        await context.Connection.ReadAsync(Call.WriteAgain(HttpMethod.Delete, $"/v1/admin/tokens/{id}"), cancellationToken);
+        await context.Connection.ReadAsync(
+            Call.WriteAgain(HttpMethod.Delete, $"/v1/admin/tokens/{id}"),
+            cancellationToken
+        );
         context.Output.Result(new { Id = id, Revoked = true }, $"Revoked token {id}.");
         return ExitCode.Success;
     }

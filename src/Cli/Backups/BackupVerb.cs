@@ -5,17 +5,31 @@ namespace GrainDb.Cli.Backups;
 
 internal sealed class BackupVerb : Verb
 {
-    private readonly Option<string> _to = OptionTypes.Text("--to", "NAME", "Name of the backup, not a path. Default: the present time.");
-    private readonly Option<string> _since = OptionTypes.Text("--since", "NAME", "Save only the changes since this backup, where the retention still has them.");
-    private readonly Option<bool> _noHistory = OptionTypes.Flag("--no-history", "Save only the present values. No earlier moment can be restored then.");
+    private readonly Option<string> _to = OptionTypes.Text(
+        "--to",
+        "NAME",
+        "Name of the backup, not a path. Default: the present time."
+    );
+    private readonly Option<string> _since = OptionTypes.Text(
+        "--since",
+        "NAME",
+        "Save only the changes since this backup, where the retention still has them."
+    );
+    private readonly Option<bool> _noHistory = OptionTypes.Flag(
+        "--no-history",
+        "Save only the present values. No earlier moment can be restored then."
+    );
     private readonly Option<bool> _noWait = Jobs.NoWait();
 
     public BackupVerb()
-        : base("backup", """
+        : base(
+            "backup",
+            """
             Take a backup while the database serves; list, verify or cancel backups.
             The node writes the file NAME.backup into the directory of its option --backups.
             Example: graindb backup --to tuesday --since monday
-            """)
+            """
+        )
     {
         Add(_to);
         Add(_since);
@@ -28,7 +42,12 @@ internal sealed class BackupVerb : Verb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var body = new { To = context.Get(_to), Since = context.Get(_since), History = !context.Get(_noHistory) };
+        var body = new
+        {
+            To = context.Get(_to),
+            Since = context.Get(_since),
+            History = !context.Get(_noHistory),
+        };
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/backups", body, cancellationToken);
         return await Jobs.FollowAsync(context, job, !context.Get(_noWait), cancellationToken);
     }

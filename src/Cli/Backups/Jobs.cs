@@ -11,11 +11,17 @@ internal static class Jobs
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    public static Option<bool> NoWait() => OptionTypes.Flag("--no-wait", "Print the job's id and end. `graindb backup list` shows how it goes.");
+    public static Option<bool> NoWait() =>
+        OptionTypes.Flag("--no-wait", "Print the job's id and end. `graindb backup list` shows how it goes.");
 
     public static string PathOf(string id) => $"/v1/admin/backups/jobs/{Uri.EscapeDataString(id)}";
 
-    public static async Task<int> FollowAsync(VerbContext context, JsonElement job, bool waits, CancellationToken cancellationToken)
+    public static async Task<int> FollowAsync(
+        VerbContext context,
+        JsonElement job,
+        bool waits,
+        CancellationToken cancellationToken
+    )
     {
         if (!waits)
         {
@@ -26,12 +32,23 @@ internal static class Jobs
         job = await WaitAsync(context, job, cancellationToken);
         if (job.Text("state") != "done")
             throw new VerbException($"The {job.Text("kind")} failed: {job.Text("error")}", ExitCode.Failed);
-        var what = $"{Shown.Count(job.Items("keyspaces").Count, "keyspace")} at {job.Text("timestamp")}, {Shown.Size(job.Number("bytes"))}";
-        context.Output.Result(job, job.Text("kind") == "backup" ? $"Saved {what}, as {job.Text("backup")} on node {job.Text("node")}." : $"Restored {what}, from {job.Text("backup")}.");
+        var what =
+            $"{Shown.Count(job.Items("keyspaces").Count, "keyspace")} at {job.Text("timestamp")}, "
+            + $"{Shown.Size(job.Number("bytes"))}";
+        context.Output.Result(
+            job,
+            job.Text("kind") == "backup"
+                ? $"Saved {what}, as {job.Text("backup")} on node {job.Text("node")}."
+                : $"Restored {what}, from {job.Text("backup")}."
+        );
         return ExitCode.Success;
     }
 
-    private static async Task<JsonElement> WaitAsync(VerbContext context, JsonElement job, CancellationToken cancellationToken)
+    private static async Task<JsonElement> WaitAsync(
+        VerbContext context,
+        JsonElement job,
+        CancellationToken cancellationToken
+    )
     {
         var id = job.Text("id");
         try
@@ -48,7 +65,10 @@ internal static class Jobs
         }
         catch (GrainDbException exception)
         {
-            throw new VerbException($"{exception.Detail} Job {id} has begun; `graindb backup list` shows how it ended.", ExitCode.OutcomeUnknown);
+            throw new VerbException(
+                $"{exception.Detail} Job {id} has begun; `graindb backup list` shows how it ended.",
+                ExitCode.OutcomeUnknown
+            );
         }
         catch (OperationCanceledException)
         {

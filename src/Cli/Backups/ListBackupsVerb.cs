@@ -3,10 +3,14 @@ using GrainDb.Cli.Running;
 
 namespace GrainDb.Cli.Backups;
 
-internal sealed class ListBackupsVerb() : Verb("list", """
-    List the node's backups, and the last backups and restores that the cluster ran.
-    Example: graindb backup list
-    """)
+internal sealed class ListBackupsVerb()
+    : Verb(
+        "list",
+        """
+        List the node's backups, and the last backups and restores that the cluster ran.
+        Example: graindb backup list
+        """
+    )
 {
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
@@ -20,7 +24,12 @@ internal sealed class ListBackupsVerb() : Verb("list", """
         using (var backups = context.Output.Table("BACKUP", "TIME", "SIZE", "SINCE"))
         {
             foreach (var backup in list.Items("backups"))
-                backups.Add(backup.Text("name"), Shown.Time(backup.Member("time").GetDateTimeOffset()), Shown.Size(backup.Number("bytes")), backup.Text("since"));
+                backups.Add(
+                    backup.Text("name"),
+                    Shown.Time(backup.Member("time").GetDateTimeOffset()),
+                    Shown.Size(backup.Number("bytes")),
+                    backup.Text("since")
+                );
         }
 
         if (list.Items("backups").Count == 0)
@@ -30,7 +39,15 @@ internal sealed class ListBackupsVerb() : Verb("list", """
         using (var jobs = context.Output.Table("JOB", "KIND", "BACKUP", "NODE", "STATE", "SIZE", "ERROR"))
         {
             foreach (var job in list.Items("jobs"))
-                jobs.Add(job.Text("id"), job.Text("kind"), job.Text("backup"), job.Text("node"), job.Text("state"), Shown.Size(job.Number("bytes")), job.Text("error"));
+                jobs.Add(
+                    job.Text("id"),
+                    job.Text("kind"),
+                    job.Text("backup"),
+                    job.Text("node"),
+                    job.Text("state"),
+                    Shown.Size(job.Number("bytes")),
+                    job.Text("error")
+                );
         }
 
         list.Items("problems").ForEach(problem => context.Output.Note(problem.ToString()));

@@ -5,17 +5,31 @@ namespace GrainDb.Cli.Backups;
 
 internal sealed class RestoreVerb : Verb
 {
-    private readonly Argument<string> _from = new("NAME") { Description = "Name of a backup in the node's directory, without .backup." };
-    private readonly Option<string> _at = OptionTypes.Text("--at", "TIME", "The moment: a version, or a time like 2026-03-02T09:30:00Z. Default: that of the backup.");
-    private readonly Option<string> _keyspace = new("--keyspace", "-k") { Description = "One keyspace. Default: all, which needs a new cluster.", HelpName = "NAME" };
+    private readonly Argument<string> _from = new("NAME")
+    {
+        Description = "Name of a backup in the node's directory, without .backup.",
+    };
+    private readonly Option<string> _at = OptionTypes.Text(
+        "--at",
+        "TIME",
+        "The moment: a version, or a time like 2026-03-02T09:30:00Z. Default: that of the backup."
+    );
+    private readonly Option<string> _keyspace = new("--keyspace", "-k")
+    {
+        Description = "One keyspace. Default: all, which needs a new cluster.",
+        HelpName = "NAME",
+    };
     private readonly Option<string> _as = OptionTypes.Text("--as", "NAME", "A new name for this keyspace.");
     private readonly Option<bool> _noWait = Jobs.NoWait();
 
     public RestoreVerb()
-        : base("restore", """
+        : base(
+            "restore",
+            """
             Restore a backup into a new cluster, or one of its keyspaces under a free name.
             Example: graindb restore monday --keyspace orders --as orders-before --at 2026-03-02T09:30:00Z
-            """)
+            """
+        )
     {
         Add(_from);
         Add(_at);
@@ -26,7 +40,13 @@ internal sealed class RestoreVerb : Verb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var body = new { From = context.Get(_from), At = context.Get(_at), Keyspace = context.Get(_keyspace), As = context.Get(_as) };
+        var body = new
+        {
+            From = context.Get(_from),
+            At = context.Get(_at),
+            Keyspace = context.Get(_keyspace),
+            As = context.Get(_as),
+        };
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/restore", body, cancellationToken);
         if (body is { At: not null, Keyspace: null })
             context.Output.Note("Eventual keyspaces have no history: they get the content that the backup read.");

@@ -12,17 +12,22 @@ internal sealed class VerifyBackupVerb : Verb
     private readonly Argument<string> _file = new("FILE") { Description = "Path of a backup on this machine." };
 
     public VerifyBackupVerb()
-        : base("verify", """
+        : base(
+            "verify",
+            """
             Check every byte of a backup, and of the backups that it continues. Needs no server.
             Exit code 1: the backup is not whole.
             Example: graindb backup verify /mnt/backups/monday.backup
-            """) => Add(_file);
+            """
+        ) => Add(_file);
 
     protected override Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var path = Path.GetFullPath(context.Get(_file));
         if (!File.Exists(path))
-            throw new VerbException($"{path} is no file; give the path of a file like monday{BackupDirectory.Extension}.");
+            throw new VerbException(
+                $"{path} is no file; give the path of a file like monday{BackupDirectory.Extension}."
+            );
         try
         {
             var files = new NativeFileSystem();
@@ -31,8 +36,18 @@ internal sealed class VerifyBackupVerb : Verb
             var at = chain[0].Manifest.Timestamp;
             var keyspaces = SavedKeyspace.At(chain, at).Select(saved => saved.Part.Keyspace.Name).ToList();
             context.Output.Result(
-                new { Files = chain.Select(file => file.FileName), Timestamp = at.ToString(), Time = Shown.Time(at.ToTime()), Keyspaces = keyspaces, Versions = versions },
-                $"{chain[0].FileName} is whole: {Shown.Count(keyspaces.Count, "keyspace")} at {Shown.Time(at.ToTime())}, {Shown.Count(versions, "version")} in {Shown.Count(chain.Count, "file")}.");
+                new
+                {
+                    Files = chain.Select(file => file.FileName),
+                    Timestamp = at.ToString(),
+                    Time = Shown.Time(at.ToTime()),
+                    Keyspaces = keyspaces,
+                    Versions = versions,
+                },
+                $"{chain[0].FileName} is whole: "
+                    + $"{Shown.Count(keyspaces.Count, "keyspace")} at {Shown.Time(at.ToTime())}, "
+                    + $"{Shown.Count(versions, "version")} in {Shown.Count(chain.Count, "file")}."
+            );
             return Task.FromResult(ExitCode.Success);
         }
         catch (InvalidDataException exception)
@@ -41,7 +56,11 @@ internal sealed class VerifyBackupVerb : Verb
         }
     }
 
-    private static long CountVersions(VerbContext context, IReadOnlyList<BackupFile> chain, CancellationToken cancellationToken)
+    private static long CountVersions(
+        VerbContext context,
+        IReadOnlyList<BackupFile> chain,
+        CancellationToken cancellationToken
+    )
     {
         using var progress = context.Output.Progress();
         var total = chain.SelectMany(file => file.Manifest.Parts).Sum(part => (double)part.Blocks.Length);

@@ -6,14 +6,21 @@ namespace GrainDb.Cli.Cluster;
 internal sealed class CreateKeyspaceVerb : Verb
 {
     private readonly Argument<string> _name = new("NAME") { Description = "The keyspace." };
-    private readonly Option<string> _eventual = OptionTypes.Text("--eventual", "POLICY", "An eventual keyspace with this policy for conflicts, like siblings, lww or crdt:counter.");
+    private readonly Option<string> _eventual = OptionTypes.Text(
+        "--eventual",
+        "POLICY",
+        "An eventual keyspace with this policy for conflicts, like siblings, lww or crdt:counter."
+    );
     private readonly RegionOptions _regions;
 
     public CreateKeyspaceVerb()
-        : base("create", """
+        : base(
+            "create",
+            """
             Create a keyspace, unless it exists with these settings.
             Example: graindb keyspace create accounts --home eu --reader us --rule us/=us,eu
-            """)
+            """
+        )
     {
         Add(_name);
         Add(_eventual);
@@ -23,10 +30,19 @@ internal sealed class CreateKeyspaceVerb : Verb
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var (name, conflict) = (context.Get(_name)!, context.Get(_eventual));
-        var body = new Dictionary<string, object?>(StringComparer.Ordinal) { ["family"] = conflict is null ? "strong" : "eventual", ["conflict"] = conflict };
+        var body = new Dictionary<string, object?>(StringComparer.Ordinal)
+        {
+            ["family"] = conflict is null ? "strong" : "eventual",
+            ["conflict"] = conflict,
+        };
         if (_regions.Read(context) is { } regions)
             body["regions"] = regions;
-        var keyspace = await context.Connection.ChangeAsync(HttpMethod.Put, $"/v1/keyspaces/{Uri.EscapeDataString(name)}", body, cancellationToken);
+        var keyspace = await context.Connection.ChangeAsync(
+            HttpMethod.Put,
+            $"/v1/keyspaces/{Uri.EscapeDataString(name)}",
+            body,
+            cancellationToken
+        );
         context.Output.Result(keyspace, $"Keyspace {name} is ready.");
         return ExitCode.Success;
     }

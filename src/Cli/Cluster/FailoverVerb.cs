@@ -11,17 +11,31 @@ internal sealed class FailoverVerb : Verb
     private readonly Argument<string> _region = new("REGION") { Description = "The old home." };
     private readonly Option<string> _to = OptionTypes.Text("--to", "REGION", "The new home. Required.");
     private readonly Option<string> _keyspace = OptionTypes.Text("--keyspace", "NAME", "Only this keyspace.");
-    private readonly Option<bool> _force = OptionTypes.Flag("--force", "The region is lost. Shows what a failover would lose.");
-    private readonly Option<string> _acceptLoss = OptionTypes.Text("--accept-loss-after", "TIMESTAMP", "With --force: fail over, and lose all later writes.");
-    private readonly Option<string> _leaveOut = OptionTypes.Text("--leave-out", "RANGES", "With --force: ids of ranges that are not failed over, separated by commas.");
+    private readonly Option<bool> _force = OptionTypes.Flag(
+        "--force",
+        "The region is lost. Shows what a failover would lose."
+    );
+    private readonly Option<string> _acceptLoss = OptionTypes.Text(
+        "--accept-loss-after",
+        "TIMESTAMP",
+        "With --force: fail over, and lose all later writes."
+    );
+    private readonly Option<string> _leaveOut = OptionTypes.Text(
+        "--leave-out",
+        "RANGES",
+        "With --force: ids of ranges that are not failed over, separated by commas."
+    );
     private readonly Option<bool> _noWait = Operations.NoWaitOption();
 
     public FailoverVerb()
-        : base("failover", """
+        : base(
+            "failover",
+            """
             Give the keyspaces of a region another home.
             Without --force both regions must answer, and nothing is lost.
             Example: graindb failover eu --to us
-            """)
+            """
+        )
     {
         Add(_region);
         Add(_to);
@@ -41,10 +55,28 @@ internal sealed class FailoverVerb : Verb
         if (!isForced && leaveOut is not null)
             throw new VerbException("--leave-out needs --force.");
         var to = context.Get(_to) ?? throw new VerbException("Name the new home with --to.");
-        var body = new { mode = isForced ? "forced" : "planned", to, keyspace = context.Get(_keyspace), acceptLossAfter, leaveOut };
-        var answer = await context.Connection.ChangeAsync(HttpMethod.Post, $"/v1/regions/{Uri.EscapeDataString(context.Get(_region))}/failover", body, cancellationToken);
+        var body = new
+        {
+            mode = isForced ? "forced" : "planned",
+            to,
+            keyspace = context.Get(_keyspace),
+            acceptLossAfter,
+            leaveOut,
+        };
+        var answer = await context.Connection.ChangeAsync(
+            HttpMethod.Post,
+            $"/v1/regions/{Uri.EscapeDataString(context.Get(_region))}/failover",
+            body,
+            cancellationToken
+        );
         if (!isForced || acceptLossAfter is not null)
-            return await Operations.FollowAsync(context, answer.Text("id"), answer, !context.Get(_noWait), cancellationToken);
+            return await Operations.FollowAsync(
+                context,
+                answer.Text("id"),
+                answer,
+                !context.Get(_noWait),
+                cancellationToken
+            );
         if (context.Output.IsJson)
             context.Output.Json(answer);
         else
@@ -52,9 +84,10 @@ internal sealed class FailoverVerb : Verb
         return ExitCode.Success;
     }
 
-    private static long ParseRange(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var range)
-        ? range
-        : throw new VerbException($"--leave-out has '{text}'; it must be ids of ranges, like 7,12.");
+    private static long ParseRange(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var range)
+            ? range
+            : throw new VerbException($"--leave-out has '{text}'; it must be ids of ranges, like 7,12.");
 
     private static void Print(Output output, JsonElement preview)
     {
@@ -65,10 +98,17 @@ internal sealed class FailoverVerb : Verb
         }
 
         output.Line();
-        output.Line($"All writes after {preview.Text("at")} would be lost, and {Shown.Count(preview.Items("tornTransactions").Count, "known transaction")} torn. --json has the details.");
+        output.Line(
+            $"All writes after {preview.Text("at")} would be lost, "
+                + $"and {Shown.Count(preview.Items("tornTransactions").Count, "known transaction")} torn. "
+                + "--json has the details."
+        );
         foreach (var warning in preview.Items("warnings"))
             output.Line(warning.GetString()!);
         var left = string.Join(',', preview.Items("withoutReader").Select(range => range.Text("range")));
-        output.Line($"To fail over, add --accept-loss-after {preview.Text("acceptLossAfter")}{(left.Length == 0 ? "" : " --leave-out " + left)}.");
+        output.Line(
+            "To fail over, add --accept-loss-after "
+                + $"{preview.Text("acceptLossAfter")}{(left.Length == 0 ? "" : " --leave-out " + left)}."
+        );
     }
 }

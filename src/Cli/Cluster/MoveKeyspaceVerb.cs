@@ -14,11 +14,14 @@ internal sealed class MoveKeyspaceVerb : Verb
     private readonly RegionOptions _regions;
 
     public MoveKeyspaceVerb()
-        : base("move", """
+        : base(
+            "move",
+            """
             Show what other regions would cost a keyspace, or move it there.
             The options replace all its rules. Nothing moves without --commit.
             Example: graindb keyspace move accounts --home eu --survive region
-            """)
+            """
+        )
     {
         Add(_name);
         _regions = new RegionOptions(this);
@@ -29,14 +32,32 @@ internal sealed class MoveKeyspaceVerb : Verb
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var path = $"/v1/keyspaces/{Uri.EscapeDataString(context.Get(_name)!)}";
-        var body = new { regions = _regions.Read(context) ?? throw new VerbException("Give --home, or --in for an eventual keyspace.") };
+        var body = new
+        {
+            regions = _regions.Read(context)
+                ?? throw new VerbException("Give --home, or --in for an eventual keyspace."),
+        };
         if (context.Get(_commit))
         {
             var changed = await context.Connection.ChangeAsync(HttpMethod.Patch, path, body, cancellationToken);
-            return await Operations.FollowAsync(context, changed.Text("operation"), begun: null, !context.Get(_noWait), cancellationToken);
+            return await Operations.FollowAsync(
+                context,
+                changed.Text("operation"),
+                begun: null,
+                !context.Get(_noWait),
+                cancellationToken
+            );
         }
 
-        var plan = await context.Connection.ReadAsync(Call.Harmless(HttpMethod.Post, $"{path}/plan", JsonSerializer.SerializeToUtf8Bytes(body), Connection.JsonType), cancellationToken);
+        var plan = await context.Connection.ReadAsync(
+            Call.Harmless(
+                HttpMethod.Post,
+                $"{path}/plan",
+                JsonSerializer.SerializeToUtf8Bytes(body),
+                Connection.JsonType
+            ),
+            cancellationToken
+        );
         if (context.Output.IsJson)
             context.Output.Json(plan);
         else
@@ -51,13 +72,25 @@ internal sealed class MoveKeyspaceVerb : Verb
             foreach (var (when, member) in new[] { ("now", "writesBefore"), ("after", "writesAfter") })
             {
                 foreach (var cost in plan.Items(member))
-                    table.Add(when, $"{cost.Text("prefix")}*", string.Join(", ", cost.Member("roundTrips").EnumerateObject().Select(region => $"{region.Name} {region.Value}")));
+                    table.Add(
+                        when,
+                        $"{cost.Text("prefix")}*",
+                        string.Join(
+                            ", ",
+                            cost.Member("roundTrips")
+                                .EnumerateObject()
+                                .Select(region => $"{region.Name} {region.Value}")
+                        )
+                    );
             }
         }
 
         output.Line();
-        output.Line($"This would make {Shown.Count((long)plan.Number("splits"), "split")} and change {Shown.Count(plan.Items("moves").Count, "range")}. "
-            + $"It would send up to {Shown.Size(plan.Number("forecastBytes"))}, in about {plan.Number("forecastSeconds")} s.");
+        output.Line(
+            $"This would make {Shown.Count((long)plan.Number("splits"), "split")} and change "
+                + $"{Shown.Count(plan.Items("moves").Count, "range")}. It would send up to "
+                + $"{Shown.Size(plan.Number("forecastBytes"))}, in about {plan.Number("forecastSeconds")} s."
+        );
         output.Line("To carry it out, add --commit.");
     }
 }

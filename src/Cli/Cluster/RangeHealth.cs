@@ -19,34 +19,43 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
     /// <summary>The nodes of regions that could hold the usual number of replicas.</summary>
     private readonly HashSet<string> _withEnoughNodes =
     [
-        .. nodes.GroupBy(node => node.Text("region"), StringComparer.Ordinal)
+        .. nodes
+            .GroupBy(node => node.Text("region"), StringComparer.Ordinal)
             .Where(region => region.Count(node => node.Text("state") == "active") >= UsualReplicas)
             .SelectMany(region => region, (_, node) => node.Text("name")),
     ];
 
-    private readonly HashSet<string?> _askedForFew = [.. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString())];
+    private readonly HashSet<string?> _askedForFew =
+    [
+        .. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString()),
+    ];
 
     public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
 
     /// <summary>Whether a range still has the one replica with which its database began.</summary>
     public bool LacksReplicas(JsonElement range) =>
-        Voters(range) is [var first, ..] and { Count: < UsualReplicas } && _withEnoughNodes.Contains(NodeOf(first)) && !_askedForFew.Contains(range.Text("keyspace"));
+        Voters(range) is [var first, ..] and { Count: < UsualReplicas }
+        && _withEnoughNodes.Contains(NodeOf(first))
+        && !_askedForFew.Contains(range.Text("keyspace"));
 
     public string Of(JsonElement range)
     {
         var replicas = range.Items("replicas");
         var working = replicas.Where(Works).Select(NodeOf).ToHashSet();
-        // A replica that a move is still filling does not vote. While the voters change, the old and the new ones each need a majority.
+        // A replica that a move is still filling does not vote. While the voters change, the old and the new ones each
+        // need a majority.
         var configuration = range.Member("configuration");
         var voters = configuration.Items("voters") is { Count: > 0 } known ? known : Voters(range);
         if (!HasMajority(voters) || (configuration.Flag("joint") && !HasMajority(configuration.Items("outgoing"))))
             return Unavailable;
         return replicas.TrueForAll(Works) && !LacksReplicas(range) ? Healthy : Degraded;
 
-        bool HasMajority(List<JsonElement> members) => members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
+        bool HasMajority(List<JsonElement> members) =>
+            members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
     }
 
-    private static List<JsonElement> Voters(JsonElement range) => range.Items("replicas").FindAll(replica => replica.Text("role") != "reader");
+    private static List<JsonElement> Voters(JsonElement range) =>
+        range.Items("replicas").FindAll(replica => replica.Text("role") != "reader");
 
     private static string NodeOf(JsonElement member) => member.Text("node");
 }

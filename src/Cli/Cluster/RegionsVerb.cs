@@ -4,10 +4,14 @@ using GrainDb.Cli.Running;
 
 namespace GrainDb.Cli.Cluster;
 
-internal sealed class RegionsVerb() : Verb("regions", """
-    Show the regions, and how far their readers are behind.
-    Example: graindb regions
-    """)
+internal sealed class RegionsVerb()
+    : Verb(
+        "regions",
+        """
+        Show the regions, and how far their readers are behind.
+        Example: graindb regions
+        """
+    )
 {
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
@@ -29,10 +33,12 @@ internal sealed class RegionsVerb() : Verb("regions", """
                 region.Text("name") + (region.Flag("isWitness") ? " (witness)" : ""),
                 $"{nodes.Count(node => node.Flag("live"))} of {nodes.Count}",
                 region.Items("readers") is [_, ..] readers ? string.Join(", ", readers.Select(Describe)) : "-",
-                region.Flag("canFailOver") ? "possible" : $"impossible: {region.Text("whyNot")}");
+                region.Flag("canFailOver") ? "possible" : $"impossible: {region.Text("whyNot")}"
+            );
         }
     }
 
     private static string Describe(JsonElement readers) =>
-        $"of {readers.Text("from")}: {(readers.Text("lagMs") is { Length: > 0 } lag ? $"{lag} ms behind" : "lag unknown")}";
+        $"of {readers.Text("from")}: "
+        + $"{(readers.Text("lagMs") is { Length: > 0 } lag ? $"{lag} ms behind" : "lag unknown")}";
 }

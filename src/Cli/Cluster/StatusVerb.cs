@@ -4,28 +4,56 @@ using GrainDb.Cli.Running;
 
 namespace GrainDb.Cli.Cluster;
 
-internal sealed class StatusVerb() : Verb("status", """
-    Say whether the cluster is healthy, and list its nodes.
-    Also lists ranges with a problem, and operations that run. Exit code 1: a node is down, or a replica does not work.
-    Example: graindb status --endpoint http://localhost:8080
-    """)
+internal sealed class StatusVerb()
+    : Verb(
+        "status",
+        """
+        Say whether the cluster is healthy, and list its nodes.
+        Also lists ranges with a problem, and operations that run. Exit code 1: a node is down, or a replica does not work.
+        Example: graindb status --endpoint http://localhost:8080
+        """
+    )
 {
     private const int MaxShownRanges = 10;
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var answers = await Task.WhenAll(GetAsync("nodes"), GetAsync("ranges"), GetAsync("operations"));
-        var (nodes, operations) = (answers[0].Items("nodes"), answers[2].Items("operations").FindAll(Operations.IsRunning));
+        var (nodes, operations) = (
+            answers[0].Items("nodes"),
+            answers[2].Items("operations").FindAll(Operations.IsRunning)
+        );
         var judge = new RangeHealth(nodes, answers[1]);
         var ranges = answers[1].Items("ranges").ToLookup(judge.Of);
-        var (healthy, degraded, unavailable) = (ranges[RangeHealth.Healthy].Count(), ranges[RangeHealth.Degraded].Count(), ranges[RangeHealth.Unavailable].Count());
+        var (healthy, degraded, unavailable) = (
+            ranges[RangeHealth.Healthy].Count(),
+            ranges[RangeHealth.Degraded].Count(),
+            ranges[RangeHealth.Unavailable].Count()
+        );
         var up = nodes.Count(node => node.Flag("live"));
-        var health = unavailable > 0 ? RangeHealth.Unavailable : degraded > 0 || up < nodes.Count ? RangeHealth.Degraded : RangeHealth.Healthy;
+        var health =
+            unavailable > 0 ? RangeHealth.Unavailable
+            : degraded > 0 || up < nodes.Count ? RangeHealth.Degraded
+            : RangeHealth.Healthy;
         List<JsonElement> unhealthyRanges = [.. ranges[RangeHealth.Unavailable], .. ranges[RangeHealth.Degraded]];
 
         context.Output.Result(
-            new { health, nodes, ranges = new { healthy, degraded, unavailable }, unhealthyRanges, operations },
-            $"{health}: {up} of {Shown.Count(nodes.Count, "node")} up; {Shown.Count(healthy, "range")} healthy, {degraded} degraded, {unavailable} unavailable");
+            new
+            {
+                health,
+                nodes,
+                ranges = new
+                {
+                    healthy,
+                    degraded,
+                    unavailable,
+                },
+                unhealthyRanges,
+                operations,
+            },
+            $"{health}: {up} of {Shown.Count(nodes.Count, "node")} up; "
+                + $"{Shown.Count(healthy, "range")} healthy, {degraded} degraded, {unavailable} unavailable"
+        );
         if (!context.Output.IsJson)
         {
             if (nodes.Count < RangeHealth.UsualReplicas)
@@ -42,7 +70,9 @@ internal sealed class StatusVerb() : Verb("status", """
         async Task<JsonElement> GetAsync(string name)
         {
             var answer = await context.Connection.GetAsync($"/v1/{name}", cancellationToken);
-            return answer.Member(name) is { ValueKind: JsonValueKind.Array } ? answer : throw new JsonException($"It has no list of {name}.");
+            return answer.Member(name) is { ValueKind: JsonValueKind.Array }
+                ? answer
+                : throw new JsonException($"It has no list of {name}.");
         }
     }
 
@@ -51,7 +81,16 @@ internal sealed class StatusVerb() : Verb("status", """
         output.Line();
         using var table = output.Table("NODE", "UP", "STATE", "REGION", "WEIGHT", "RANGES", "LEADS", "ADDRESS");
         foreach (var node in nodes)
-            table.Add(node.Text("name"), node.Flag("live") ? "yes" : "NO", node.Text("state"), node.Text("region"), node.Text("weight"), node.Text("ranges"), node.Text("leads"), node.Text("http"));
+            table.Add(
+                node.Text("name"),
+                node.Flag("live") ? "yes" : "NO",
+                node.Text("state"),
+                node.Text("region"),
+                node.Text("weight"),
+                node.Text("ranges"),
+                node.Text("leads"),
+                node.Text("http")
+            );
     }
 
     private static void PrintRanges(Output output, List<JsonElement> ranges, RangeHealth judge)
@@ -63,8 +102,16 @@ internal sealed class StatusVerb() : Verb("status", """
         {
             foreach (var range in ranges.Take(MaxShownRanges))
             {
-                var problems = range.Items("replicas").Where(replica => !RangeHealth.Works(replica)).Select(replica => $"{replica.Text("node")} is {replica.Text("state")}");
-                table.Add(range.Text("id"), range.Text("keyspace"), judge.Of(range), string.Join(", ", judge.LacksReplicas(range) ? problems.Append("too few replicas") : problems));
+                var problems = range
+                    .Items("replicas")
+                    .Where(replica => !RangeHealth.Works(replica))
+                    .Select(replica => $"{replica.Text("node")} is {replica.Text("state")}");
+                table.Add(
+                    range.Text("id"),
+                    range.Text("keyspace"),
+                    judge.Of(range),
+                    string.Join(", ", judge.LacksReplicas(range) ? problems.Append("too few replicas") : problems)
+                );
             }
         }
 

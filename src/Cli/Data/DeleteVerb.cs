@@ -10,11 +10,14 @@ internal sealed class DeleteVerb : KeyspaceVerb
     private readonly Option<string> _level = LevelOption.Create();
 
     public DeleteVerb()
-        : base("delete", """
+        : base(
+            "delete",
+            """
             Delete a key.
             A key that does not exist is no error. Exit code 1: the condition does not hold.
             Example: graindb delete greeting
-            """)
+            """
+        )
     {
         Add(_key);
         Add(_ifVersion);
@@ -33,7 +36,10 @@ internal sealed class DeleteVerb : KeyspaceVerb
         }
         else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
         {
-            await context.Connection.Client.EventualKeyspace(keyspace.Name).AtOrDefault(level).RemoveAsync(key, cancellationToken);
+            await context
+                .Connection.Client.EventualKeyspace(keyspace.Name)
+                .AtOrDefault(level)
+                .RemoveAsync(key, cancellationToken);
         }
         else
         {

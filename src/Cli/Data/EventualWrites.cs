@@ -2,12 +2,29 @@ using GrainDb.Client;
 
 namespace GrainDb.Cli.Data;
 
-/// <summary>Writes that read the key first. Without the context of a read, the values that are there could stay.</summary>
+/// <summary>
+/// Writes that read the key first. Without the context of a read, the values that are there could stay.
+/// </summary>
 internal static class EventualWrites
 {
-    public static async Task ReplaceAsync(this EventualKeyspace<Blob> keyspace, Key key, Blob value, TimeSpan? ttl, CancellationToken cancellationToken) =>
-        await keyspace.PutAsync(key, value, (await keyspace.GetAsync(key, cancellationToken)).Context, ttl, cancellationToken);
+    public static async Task ReplaceAsync(
+        this EventualKeyspace<Blob> keyspace,
+        Key key,
+        Blob value,
+        TimeSpan? ttl,
+        CancellationToken cancellationToken
+    ) =>
+        await keyspace.PutAsync(
+            key,
+            value,
+            (await keyspace.GetAsync(key, cancellationToken)).Context,
+            ttl,
+            cancellationToken
+        );
 
-    public static async Task RemoveAsync(this EventualKeyspace<Blob> keyspace, Key key, CancellationToken cancellationToken) =>
-        await keyspace.DeleteAsync(key, (await keyspace.GetAsync(key, cancellationToken)).Context, cancellationToken);
+    public static async Task RemoveAsync(
+        this EventualKeyspace<Blob> keyspace,
+        Key key,
+        CancellationToken cancellationToken
+    ) => await keyspace.DeleteAsync(key, (await keyspace.GetAsync(key, cancellationToken)).Context, cancellationToken);
 }

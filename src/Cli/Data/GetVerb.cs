@@ -17,11 +17,14 @@ internal sealed class GetVerb : KeyspaceVerb
     private readonly Option<string> _level = LevelOption.Create();
 
     public GetVerb()
-        : base("get", """
+        : base(
+            "get",
+            """
             Print the value of a key.
             A pipe or a file gets the exact bytes. Exit code 1: the key does not exist, or has concurrent values.
             Example: graindb get logo > logo.png
-            """)
+            """
+        )
     {
         Add(_key);
         Add(_asOf);
@@ -38,7 +41,9 @@ internal sealed class GetVerb : KeyspaceVerb
             rows.ForEach(row => row.PrintJson(context.Output));
         else if (rows is [{ Value: { } value }])
             Print(context, value);
-        return rows.Count == 1 ? ExitCode.Success : throw No(context, key, $"has {rows.Count} concurrent values. --json prints them, and put replaces them");
+        return rows.Count == 1
+            ? ExitCode.Success
+            : throw No(context, key, $"has {rows.Count} concurrent values. --json prints them, and put replaces them");
     }
 
     /// <summary>One request serves both families of keyspaces; the client's calls must know the family first.</summary>
@@ -46,11 +51,21 @@ internal sealed class GetVerb : KeyspaceVerb
     {
         var keyspace = Keyspace(context);
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
-        var path = Call.WithQuery(key.PathBelow("/v1/kv", keyspace.Name), context.Get(_asOf) is { } time ? $"asOf={Uri.EscapeDataString(time)}" : "");
-        var answer = await context.Connection.SendAsync(Call.Harmless(HttpMethod.Get, path).At(level), cancellationToken);
+        var path = Call.WithQuery(
+            key.PathBelow("/v1/kv", keyspace.Name),
+            context.Get(_asOf) is { } time ? $"asOf={Uri.EscapeDataString(time)}" : ""
+        );
+        var answer = await context.Connection.SendAsync(
+            Call.Harmless(HttpMethod.Get, path).At(level),
+            cancellationToken
+        );
         if (answer.Status == HttpStatusCode.MultipleChoices)
-            return answer.Read(WireJson.Default.SiblingsDocument).Siblings.ConvertAll(sibling => new Row(key, sibling.ReadValue(), sibling.ExpiresAt, sibling.Version));
-        return keyspace.ReadEntry(key, answer) is { } entry ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version)] : [];
+            return answer
+                .Read(WireJson.Default.SiblingsDocument)
+                .Siblings.ConvertAll(sibling => new Row(key, sibling.ReadValue(), sibling.ExpiresAt, sibling.Version));
+        return keyspace.ReadEntry(key, answer) is { } entry
+            ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version)]
+            : [];
     }
 
     private static void Print(VerbContext context, Blob value)
@@ -58,8 +73,13 @@ internal sealed class GetVerb : KeyspaceVerb
         if (!context.Shell.IsOutputTerminal)
             context.Output.Bytes.Write(value.Bytes.Span);
         else if (Utf8.IsValid(value.Bytes.Span))
-            context.Output.Bytes.Write(Encoding.UTF8.GetBytes(Shown.Lines(value.Text) + (value.Text.EndsWith('\n') ? "" : "\n")));
+            context.Output.Bytes.Write(
+                Encoding.UTF8.GetBytes(Shown.Lines(value.Text) + (value.Text.EndsWith('\n') ? "" : "\n"))
+            );
         else
-            context.Output.Note($"The value is {Shown.Size(value.Bytes.Length)} of {value.MediaType}, and not text. Save it with > FILE, or use --json.");
+            context.Output.Note(
+                $"The value is {Shown.Size(value.Bytes.Length)} of {value.MediaType}, and not text. "
+                    + "Save it with > FILE, or use --json."
+            );
     }
 }

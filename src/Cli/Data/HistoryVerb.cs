@@ -8,14 +8,20 @@ namespace GrainDb.Cli.Data;
 internal sealed class HistoryVerb : KeyspaceVerb
 {
     private readonly Argument<string> _key = KeyArgument();
-    private readonly Option<int?> _limit = OptionTypes.Count("--limit", "At most this many versions. Default: all that are stored.");
+    private readonly Option<int?> _limit = OptionTypes.Count(
+        "--limit",
+        "At most this many versions. Default: all that are stored."
+    );
 
     public HistoryVerb()
-        : base("history", """
+        : base(
+            "history",
+            """
             List the versions of a key, the newest first.
             Exit code 1: no version is stored.
             Example: graindb history greeting --limit 5
-            """)
+            """
+        )
     {
         Add(_key);
         Add(_limit);
@@ -26,10 +32,16 @@ internal sealed class HistoryVerb : KeyspaceVerb
         var key = ToKey(context, context.Get(_key));
         var isFound = false;
         using var table = context.Output.Table("VERSION", "TIME", "EXPIRES", "VALUE");
-        await foreach (var old in Keyspace(context).HistoryAsync(key, cancellationToken).Take(context.Get(_limit) ?? int.MaxValue))
+        await foreach (
+            var old in Keyspace(context).HistoryAsync(key, cancellationToken).Take(context.Get(_limit) ?? int.MaxValue)
+        )
         {
             isFound = true;
-            var row = new Row(key, old.IsDeleted ? default(Blob?) : old.Value, old.ExpiresAt, old.Version) { IsDeleted = old.IsDeleted, Time = old.Time };
+            var row = new Row(key, old.IsDeleted ? default(Blob?) : old.Value, old.ExpiresAt, old.Version)
+            {
+                IsDeleted = old.IsDeleted,
+                Time = old.Time,
+            };
             if (context.Output.IsJson)
                 row.PrintJson(context.Output);
             else

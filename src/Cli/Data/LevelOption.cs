@@ -16,10 +16,17 @@ internal static class LevelOption
 
     /// <summary>Returns the level that was given; null for none.</summary>
     /// <exception cref="VerbException">A level was given, and the keyspace is strong.</exception>
-    public static async Task<EventualLevel?> ReadLevelAsync(this VerbContext context, Option<string> option, string keyspace, CancellationToken cancellationToken) =>
+    public static async Task<EventualLevel?> ReadLevelAsync(
+        this VerbContext context,
+        Option<string> option,
+        string keyspace,
+        CancellationToken cancellationToken
+    ) =>
         context.Get(option) is not { } name ? null
-        : await context.Connection.IsEventualAsync(keyspace, cancellationToken) ? Enum.Parse<EventualLevel>(name, ignoreCase: true)
+        : await context.Connection.IsEventualAsync(keyspace, cancellationToken)
+            ? Enum.Parse<EventualLevel>(name, ignoreCase: true)
         : throw new VerbException($"--level is for eventual keyspaces, and {keyspace} is strong.");
 
-    public static EventualKeyspace<Blob> AtOrDefault(this EventualKeyspace<Blob> keyspace, EventualLevel? level) => level is { } chosen ? keyspace.At(chosen) : keyspace;
+    public static EventualKeyspace<Blob> AtOrDefault(this EventualKeyspace<Blob> keyspace, EventualLevel? level) =>
+        level is { } chosen ? keyspace.At(chosen) : keyspace;
 }

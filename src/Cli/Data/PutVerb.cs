@@ -8,20 +8,34 @@ namespace GrainDb.Cli.Data;
 internal sealed class PutVerb : KeyspaceVerb
 {
     private readonly Argument<string> _key = KeyArgument();
-    private readonly Argument<string?> _value = new("VALUE") { Description = "The value. Default: --file, else standard input.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Argument<string?> _value = new("VALUE")
+    {
+        Description = "The value. Default: --file, else standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
     private readonly Option<string> _file = OptionTypes.Text("--file", "FILE", "Store the bytes of this file.");
-    private readonly Option<string> _type = OptionTypes.Text("--content-type", "TYPE", "The media type. Default: JSON for an object or array, else text or binary.");
-    private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration("--ttl", "The key disappears after this time, like 15m or 7d.");
+    private readonly Option<string> _type = OptionTypes.Text(
+        "--content-type",
+        "TYPE",
+        "The media type. Default: JSON for an object or array, else text or binary."
+    );
+    private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration(
+        "--ttl",
+        "The key disappears after this time, like 15m or 7d."
+    );
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<bool> _ifAbsent = OptionTypes.Flag("--if-absent", "Only if the key does not exist.");
     private readonly Option<string> _level = LevelOption.Create();
 
     public PutVerb()
-        : base("put", """
+        : base(
+            "put",
+            """
             Store a value.
             Prints the new version, in a strong keyspace. Exit code 1: the condition does not hold.
             Example: graindb put greeting hello --ttl 15m
-            """)
+            """
+        )
     {
         Add(_key);
         Add(_value);
@@ -35,7 +49,12 @@ internal sealed class PutVerb : KeyspaceVerb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var (key, ttl, ifVersion, ifAbsent) = (ToKey(context, context.Get(_key)), context.Get(_ttl), context.Get(_ifVersion), context.Get(_ifAbsent));
+        var (key, ttl, ifVersion, ifAbsent) = (
+            ToKey(context, context.Get(_key)),
+            context.Get(_ttl),
+            context.Get(_ifVersion),
+            context.Get(_ifAbsent)
+        );
         if (ifAbsent && ifVersion is not null)
             throw new VerbException("Give --if-absent or --if-version, not both.");
         var value = await ReadValueAsync(context, cancellationToken);
@@ -43,11 +62,16 @@ internal sealed class PutVerb : KeyspaceVerb
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
         string? version = null;
         if (ifAbsent)
-            version = await keyspace.TryAddAsync(key, value, ttl, cancellationToken) ?? throw No(context, key, "exists already");
+            version = await keyspace.TryAddAsync(key, value, ttl, cancellationToken)
+                ?? throw No(context, key, "exists already");
         else if (ifVersion is not null)
-            version = await keyspace.TryUpdateAsync(key, value, ifVersion, ttl, cancellationToken) ?? throw No(context, key, $"does not have the version {ifVersion}");
+            version = await keyspace.TryUpdateAsync(key, value, ifVersion, ttl, cancellationToken)
+                ?? throw No(context, key, $"does not have the version {ifVersion}");
         else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
-            await context.Connection.Client.EventualKeyspace(keyspace.Name).AtOrDefault(level).ReplaceAsync(key, value, ttl, cancellationToken);
+            await context
+                .Connection.Client.EventualKeyspace(keyspace.Name)
+                .AtOrDefault(level)
+                .ReplaceAsync(key, value, ttl, cancellationToken);
         else
             version = await keyspace.PutAsync(key, value, ttl, cancellationToken);
         context.Output.Result(new { version }, version ?? "Stored.");
@@ -59,10 +83,14 @@ internal sealed class PutVerb : KeyspaceVerb
         var (text, file) = (context.Get(_value), context.Get(_file));
         if (text is not null && file is not null)
             throw new VerbException("Give a value or --file, not both.");
-        var bytes = text is null ? await context.ReadInputAsync(file, Values.MaxBytes, cancellationToken) : Encoding.UTF8.GetBytes(text);
+        var bytes = text is null
+            ? await context.ReadInputAsync(file, Values.MaxBytes, cancellationToken)
+            : Encoding.UTF8.GetBytes(text);
         // `put key $UNSET` in a script must not wipe the value.
         if (text is null && file is null && bytes.Length == 0)
-            throw new VerbException("There is no value, and standard input is empty. To store an empty value, give \"\" or --file -.");
+            throw new VerbException(
+                "There is no value, and standard input is empty. To store an empty value, give \"\" or --file -."
+            );
         return new Blob(bytes, context.Get(_type) ?? Values.GuessType(bytes));
     }
 }

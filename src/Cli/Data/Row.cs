@@ -20,28 +20,31 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
     public string ShownValue => Value is { } value ? Shown.Value(value.Bytes) : "(deleted)";
 
     /// <param name="output">Gets one line.</param>
-    /// <param name="isExact">Writes JSON as a string if a line cannot hold its white space. Else its line breaks become spaces.</param>
-    public void PrintJson(Output output, bool isExact = false) => output.Json(json =>
-    {
-        json.WriteStartObject();
-        if (Utf8.IsValid(Key.Bytes.Span))
-            json.WriteString("key", Key.Bytes.Span);
-        else
-            json.WriteString("key64", Key.ToBase64());
-        if (Value is { } value)
-            WriteValue(json, value, isExact);
-        if (IsDeleted)
-            json.WriteBoolean("deleted", value: true);
-        if (ExpiresAt is not null)
-            json.WriteString("expiresAt", Shown.Time(ExpiresAt));
-        if (Version is not null)
-            json.WriteString("version", Version);
-        if (Time is not null)
-            json.WriteString("time", Shown.Time(Time));
-        if (Cursor is not null)
-            json.WriteString("cursor", Cursor);
-        json.WriteEndObject();
-    });
+    /// <param name="isExact">
+    /// Writes JSON as a string if a line cannot hold its white space. Else its line breaks become spaces.
+    /// </param>
+    public void PrintJson(Output output, bool isExact = false) =>
+        output.Json(json =>
+        {
+            json.WriteStartObject();
+            if (Utf8.IsValid(Key.Bytes.Span))
+                json.WriteString("key", Key.Bytes.Span);
+            else
+                json.WriteString("key64", Key.ToBase64());
+            if (Value is { } value)
+                WriteValue(json, value, isExact);
+            if (IsDeleted)
+                json.WriteBoolean("deleted", value: true);
+            if (ExpiresAt is not null)
+                json.WriteString("expiresAt", Shown.Time(ExpiresAt));
+            if (Version is not null)
+                json.WriteString("version", Version);
+            if (Time is not null)
+                json.WriteString("time", Shown.Time(Time));
+            if (Cursor is not null)
+                json.WriteString("cursor", Cursor);
+            json.WriteEndObject();
+        });
 
     private static void WriteValue(Utf8JsonWriter json, Blob value, bool isExact)
     {

@@ -6,7 +6,9 @@ using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Data;
 
-/// <summary>Reads the keys of one snapshot page by page, with parameters that the client's scan does not have.</summary>
+/// <summary>
+/// Reads the keys of one snapshot page by page, with parameters that the client's scan does not have.
+/// </summary>
 internal sealed class RowScan(Connection connection, string keyspace, KeyRange range)
 {
     private const int PageSize = 5000;
@@ -28,7 +30,8 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
 
     private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var path = $"/v1/kv/{Uri.EscapeDataString(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
+        var path =
+            $"/v1/kv/{Uri.EscapeDataString(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
             + (KeysOnly ? "&keysOnly=true" : "")
             + (IsExact ? "&exact=true" : "")
             + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");
@@ -39,8 +42,12 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
             var page = (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
             (cursor, ReadTimestamp) = (page.Cursor, page.ReadTimestamp);
             foreach (var row in page.Items)
-                yield return new Row(row.ReadKey(), KeysOnly ? default(Blob?) : row.ReadValue(), row.ExpiresAt, row.Version);
-        }
-        while (cursor is not null);
+                yield return new Row(
+                    row.ReadKey(),
+                    KeysOnly ? default(Blob?) : row.ReadValue(),
+                    row.ExpiresAt,
+                    row.Version
+                );
+        } while (cursor is not null);
     }
 }

@@ -16,11 +16,14 @@ internal sealed class ScanVerb : KeyspaceVerb
     private readonly Option<string> _asOf = AsOfOption();
 
     public ScanVerb()
-        : base("scan", """
+        : base(
+            "scan",
+            """
             List keys and values in the order of the keys.
             All rows show one snapshot. The table cuts long values; --json does not.
             Example: graindb scan orders/ --reverse --limit 10
-            """)
+            """
+        )
     {
         Add(_prefix);
         Add(_start);
@@ -58,7 +61,10 @@ internal sealed class ScanVerb : KeyspaceVerb
         var range = (context.Get(_prefix), context.Get(_start), context.Get(_end)) switch
         {
             (var prefix, null, null) => KeyRange.Prefix(ToKey(context, prefix)),
-            (null, var start, var end) => KeyRange.Between(ToKey(context, start), end is null ? default(Key?) : ToKey(context, end)),
+            (null, var start, var end) => KeyRange.Between(
+                ToKey(context, start),
+                end is null ? default(Key?) : ToKey(context, end)
+            ),
             _ => throw new VerbException("Give a prefix, or --start and --end, not both."),
         };
         return context.Get(_reverse) ? range.Reversed() : range;

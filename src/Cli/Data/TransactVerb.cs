@@ -15,17 +15,28 @@ internal sealed class TransactVerb : Verb
     /// <summary>Four times the keys and values that a transaction can write.</summary>
     private const int MaxDocumentBytes = 64 * 1024 * 1024;
 
-    private readonly Argument<string?> _file = new("FILE") { Description = "The body of POST /v1/transact. Default: standard input.", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<string> _idempotencyKey = OptionTypes.Text("--idempotency-key", "ID", "Runs with the same ID and document take effect once within 24 hours.");
+    private readonly Argument<string?> _file = new("FILE")
+    {
+        Description = "The body of POST /v1/transact. Default: standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string> _idempotencyKey = OptionTypes.Text(
+        "--idempotency-key",
+        "ID",
+        "Runs with the same ID and document take effect once within 24 hours."
+    );
 
     public TransactVerb()
-        : base("transact", """
+        : base(
+            "transact",
+            """
             Run the checks, reads and writes of a JSON document as one transaction.
             Exit code 1: a check does not hold, and nothing is written.
             Example: graindb transact sale.json, where the file has
             {"checks": [{"keyspace":"default", "key":"stock", "atLeast":3}],
              "writes": [{"increment": {"keyspace":"default", "key":"stock", "by":-3}}]}
-            """)
+            """
+        )
     {
         Add(_file);
         Add(_idempotencyKey);
@@ -35,9 +46,10 @@ internal sealed class TransactVerb : Verb
     {
         var body = ToUtf8(await context.ReadInputAsync(context.Get(_file), MaxDocumentBytes, cancellationToken));
         var request = Parse(body);
-        var call = request.Items("writes").Count > 0
-            ? Call.Write(HttpMethod.Post, Path, context.Get(_idempotencyKey), body, Connection.JsonType)
-            : Call.Harmless(HttpMethod.Post, Path, body, Connection.JsonType);
+        var call =
+            request.Items("writes").Count > 0
+                ? Call.Write(HttpMethod.Post, Path, context.Get(_idempotencyKey), body, Connection.JsonType)
+                : Call.Harmless(HttpMethod.Post, Path, body, Connection.JsonType);
         var answer = await context.Connection.ReadAsync(call, cancellationToken);
         if (context.Output.IsJson)
             context.Output.Json(json => json.WriteRawValue(answer.GetRawText()));
@@ -47,13 +59,14 @@ internal sealed class TransactVerb : Verb
     }
 
     /// <summary>Notepad and PowerShell write byte-order marks and UTF-16.</summary>
-    private static byte[] ToUtf8(byte[] file) => file switch
-    {
-        [0xEF, 0xBB, 0xBF, .. var rest] => rest,
-        [0xFF, 0xFE, .. var rest] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, rest),
-        [0xFE, 0xFF, .. var rest] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, rest),
-        _ => file,
-    };
+    private static byte[] ToUtf8(byte[] file) =>
+        file switch
+        {
+            [0xEF, 0xBB, 0xBF, .. var rest] => rest,
+            [0xFF, 0xFE, .. var rest] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, rest),
+            [0xFE, 0xFF, .. var rest] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, rest),
+            _ => file,
+        };
 
     private static JsonElement Parse(byte[] body)
     {
@@ -63,21 +76,35 @@ internal sealed class TransactVerb : Verb
         }
         catch (JsonException exception)
         {
-            throw new VerbException($"The transaction is not valid JSON at line {exception.LineNumber + 1}, byte {exception.BytePositionInLine + 1}.");
+            throw new VerbException(
+                $"The transaction is not valid JSON at line {exception.LineNumber + 1}, "
+                    + $"byte {exception.BytePositionInLine + 1}."
+            );
         }
     }
 
     private static void Print(Output output, JsonElement request, JsonElement answer)
     {
-        output.Line(answer.Flag("committed") ? $"Committed {answer.Text("commitTimestamp")}".TrimEnd() : "Not committed: a check does not hold.");
+        output.Line(
+            answer.Flag("committed")
+                ? $"Committed {answer.Text("commitTimestamp")}".TrimEnd()
+                : "Not committed: a check does not hold."
+        );
         using var table = output.Table("STEP", "KEYSPACE", "KEY", "VALUE");
         foreach (var check in answer.Items("failedChecks"))
             table.Add($"failed checks[{check.Text("index")}]", check.Text("keyspace"), KeyOf(check), ValueOf(check));
 
         // The results follow the order of the request: reads, then writes.
         var reads = request.Items("reads").Select(read => (Name: "read", Value: read));
-        var writes = request.Items("writes").SelectMany(write => write.EnumerateObject()).Where(write => write.Value.ValueKind == JsonValueKind.Object);
-        foreach (var ((step, operand), result) in reads.Concat(writes.Select(write => (write.Name, write.Value))).Zip(answer.Items("results")))
+        var writes = request
+            .Items("writes")
+            .SelectMany(write => write.EnumerateObject())
+            .Where(write => write.Value.ValueKind == JsonValueKind.Object);
+        foreach (
+            var ((step, operand), result) in reads
+                .Concat(writes.Select(write => (write.Name, write.Value)))
+                .Zip(answer.Items("results"))
+        )
         {
             if (!result.TryGetProperty("items", out _))
                 table.Add(step, operand.Text("keyspace"), KeyOf(operand), ValueOf(result));
@@ -86,11 +113,15 @@ internal sealed class TransactVerb : Verb
         }
     }
 
-    private static string KeyOf(JsonElement row) => row.Text("key") is { Length: > 0 } key ? key : $"base64:{row.Text("key64")}";
+    private static string KeyOf(JsonElement row) =>
+        row.Text("key") is { Length: > 0 } key ? key : $"base64:{row.Text("key64")}";
 
     private static string ValueOf(JsonElement row)
     {
-        if (row.Member("found").ValueKind == JsonValueKind.False || row.Member("exists").ValueKind == JsonValueKind.False)
+        if (
+            row.Member("found").ValueKind == JsonValueKind.False
+            || row.Member("exists").ValueKind == JsonValueKind.False
+        )
             return "(does not exist)";
         return row.TryGetProperty("json", out _) || row.TryGetProperty("value64", out _)
             ? Shown.Value(row.Deserialize(WireJson.Default.RowDocument)!.ReadValue().Bytes)

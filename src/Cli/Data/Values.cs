@@ -23,14 +23,19 @@ internal static class Values
     {
         if (!Utf8.IsValid(value) || value.Contains((byte)0))
             return BinaryType;
-        return value.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] && IsDocument(value) ? Connection.JsonType : TextType;
+        return value.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] && IsDocument(value)
+            ? Connection.JsonType
+            : TextType;
     }
 
     /// <summary>Whether the value says that it is JSON, and is.</summary>
     public static bool IsJson(Blob value)
     {
         var type = value.MediaType.Split(';')[0].Trim();
-        return (type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase) || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase)) && IsDocument(value.Bytes.Span);
+        return (
+                type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase)
+                || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase)
+            ) && IsDocument(value.Bytes.Span);
     }
 
     /// <summary>Decodes either alphabet of base64, with or without padding.</summary>

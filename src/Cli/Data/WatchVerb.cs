@@ -8,15 +8,25 @@ namespace GrainDb.Cli.Data;
 internal sealed class WatchVerb : KeyspaceVerb
 {
     private readonly Argument<string?> _prefix = PrefixArgument();
-    private readonly Option<string> _from = OptionTypes.Text("--from", "CURSOR", "Changes after this: a cursor of --json, a version or a time. Default: now.");
-    private readonly Option<int?> _limit = OptionTypes.Count("--limit", "End after this many changes. Default: at Ctrl+C.");
+    private readonly Option<string> _from = OptionTypes.Text(
+        "--from",
+        "CURSOR",
+        "Changes after this: a cursor of --json, a version or a time. Default: now."
+    );
+    private readonly Option<int?> _limit = OptionTypes.Count(
+        "--limit",
+        "End after this many changes. Default: at Ctrl+C."
+    );
 
     public WatchVerb()
-        : base("watch", """
+        : base(
+            "watch",
+            """
             Print changes as they happen.
             After a lost connection it continues where it was.
             Example: graindb watch orders/ --json
-            """)
+            """
+        )
     {
         Add(_prefix);
         Add(_from);
@@ -25,11 +35,21 @@ internal sealed class WatchVerb : KeyspaceVerb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var changes = Keyspace(context).WatchAsync(ToKey(context, context.Get(_prefix)), context.Get(_from), cancellationToken);
+        var changes = Keyspace(context)
+            .WatchAsync(ToKey(context, context.Get(_prefix)), context.Get(_from), cancellationToken);
         using var table = context.Output.Table("VERSION", "KEY", "VALUE");
         await foreach (var change in context.Get(_limit) is { } limit ? changes.Take(limit) : changes)
         {
-            var row = new Row(change.Key, change.IsDeleted ? default(Blob?) : change.Value, change.ExpiresAt, change.Version) { IsDeleted = change.IsDeleted, Cursor = change.Cursor };
+            var row = new Row(
+                change.Key,
+                change.IsDeleted ? default(Blob?) : change.Value,
+                change.ExpiresAt,
+                change.Version
+            )
+            {
+                IsDeleted = change.IsDeleted,
+                Cursor = change.Cursor,
+            };
             if (context.Output.IsJson)
                 row.PrintJson(context.Output);
             else

@@ -14,7 +14,9 @@ namespace GrainDb.Cli.Files;
 internal sealed class CsvExport : IDisposable
 {
     /// <summary>Control characters that spreadsheets and editors drop or change.</summary>
-    private static readonly SearchValues<byte> Fragile = SearchValues.Create([.. Enumerable.Range(0, ' ').Where(code => code is not ('\t' or '\n')).Select(code => (byte)code)]);
+    private static readonly SearchValues<byte> Fragile = SearchValues.Create([
+        .. Enumerable.Range(0, ' ').Where(code => code is not ('\t' or '\n')).Select(code => (byte)code),
+    ]);
 
     /// <summary>LibreOffice can split at several delimiters at once, so any of them needs quotes.</summary>
     private static readonly SearchValues<char> NeedQuotes = SearchValues.Create("\",;|\t\n ");
@@ -25,7 +27,14 @@ internal sealed class CsvExport : IDisposable
     {
         // Excel needs the byte-order mark to read UTF-8.
         var text = new StreamWriter(stream, new UTF8Encoding(encoderShouldEmitUTF8Identifier: true), leaveOpen: true);
-        _csv = new CsvWriter(text, new CsvConfiguration(CultureInfo.InvariantCulture) { Delimiter = delimiter, ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(NeedQuotes) });
+        _csv = new CsvWriter(
+            text,
+            new CsvConfiguration(CultureInfo.InvariantCulture)
+            {
+                Delimiter = delimiter,
+                ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(NeedQuotes),
+            }
+        );
         WriteCells("key", "value", "contentType", "expiresAt", "key64", "value64");
     }
 
@@ -40,7 +49,10 @@ internal sealed class CsvExport : IDisposable
     public void Dispose() => _csv.Dispose();
 
     private static (string Text, string Base64) Encode(ReadOnlySpan<byte> bytes) =>
-        Utf8.IsValid(bytes) && !bytes.ContainsAny(Fragile) && Encoding.UTF8.GetString(bytes) is var text && !text.AsSpan().ContainsAnyInRange('\u007F', '\u009F')
+        Utf8.IsValid(bytes)
+        && !bytes.ContainsAny(Fragile)
+        && Encoding.UTF8.GetString(bytes) is var text
+        && !text.AsSpan().ContainsAnyInRange('\u007F', '\u009F')
             ? (text, "")
             : ("", Base64Url.EncodeToString(bytes));
 

@@ -1,6 +1,8 @@
 namespace GrainDb.Cli.Files;
 
-/// <summary>The file of an export. It takes its name only when it is whole, so a failed export leaves the previous one alone.</summary>
+/// <summary>
+/// The file of an export. It takes its name only when it is whole, so a failed export leaves the previous one alone.
+/// </summary>
 internal sealed class ExportFile : IDisposable
 {
     private readonly string _path;
@@ -13,8 +15,10 @@ internal sealed class ExportFile : IDisposable
     public ExportFile(string path)
     {
         var file = new FileInfo(path);
-        // Devices and pipes must not be replaced, and .NET shows them as empty files. A link may lead to one, as /dev/stdout does.
-        var target = (file.LinkTarget is null ? null : file.ResolveLinkTarget(returnFinalTarget: true)) as FileInfo ?? file;
+        // Devices and pipes must not be replaced, and .NET shows them as empty files. A link may lead to one, as
+        // /dev/stdout does.
+        var target =
+            (file.LinkTarget is null ? null : file.ResolveLinkTarget(returnFinalTarget: true)) as FileInfo ?? file;
         _path = target.FullName;
         if (target.Exists ? target.Length == 0 : file.LinkTarget is not null)
         {
@@ -51,7 +55,8 @@ internal sealed class ExportFile : IDisposable
             if (_partial is not null)
                 File.Delete(_partial);
             else if (!_isComplete && new FileInfo(_path) is { Exists: true, Length: > 0 })
-                File.WriteAllBytes(_path, []); // a plain file after all, as from mktemp: its first rows would pass for a whole export
+                // A plain file after all, as from mktemp: its first rows would pass for a whole export.
+                File.WriteAllBytes(_path, []);
         }
     }
 }

@@ -8,18 +8,27 @@ namespace GrainDb.Cli.Files;
 
 internal sealed class ExportVerb : KeyspaceVerb
 {
-    private readonly Argument<string?> _file = new("FILE") { Description = "The file to write. Default: standard output.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Argument<string?> _file = new("FILE")
+    {
+        Description = "The file to write. Default: standard output.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
     private readonly Option<string> _prefix = OptionTypes.Text("--prefix", "PREFIX", "Only keys that begin with this.");
     private readonly Option<string> _asOf = AsOfOption();
-    private readonly Option<string> _format = FileOptionTypes.Format("csv for .csv, .tsv and with --delimiter, else jsonl");
+    private readonly Option<string> _format = FileOptionTypes.Format(
+        "csv for .csv, .tsv and with --delimiter, else jsonl"
+    );
     private readonly Option<string> _delimiter = FileOptionTypes.Delimiter("tab for .tsv, else a comma");
 
     public ExportVerb()
-        : base("export", """
+        : base(
+            "export",
+            """
             Write a snapshot of a strong keyspace as JSON lines or CSV.
             Both formats keep binary keys and values, content types and expiries.
             Example: graindb export orders.csv --prefix orders/
-            """)
+            """
+        )
     {
         Add(_file);
         Add(_prefix);
@@ -34,7 +43,15 @@ internal sealed class ExportVerb : KeyspaceVerb
     {
         var path = context.Get(_file) ?? "-";
         var delimiter = ChooseDelimiter(context, Path.GetExtension(path).ToLowerInvariant());
-        var scan = new RowScan(context.Connection, KeyspaceName(context), KeyRange.Prefix(ToKey(context, context.Get(_prefix)))) { AsOf = context.Get(_asOf), IsExact = true };
+        var scan = new RowScan(
+            context.Connection,
+            KeyspaceName(context),
+            KeyRange.Prefix(ToKey(context, context.Get(_prefix)))
+        )
+        {
+            AsOf = context.Get(_asOf),
+            IsExact = true,
+        };
         // Opened by name, a redirected output would be replaced, or get the summary among its rows.
         if (path is "-" or "/dev/stdout" or "/dev/fd/1")
         {
@@ -44,31 +61,49 @@ internal sealed class ExportVerb : KeyspaceVerb
         }
 
         if (Directory.Exists(path) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
-            throw new VerbException($"Cannot write {path}: name a file in a directory that exists. To select keys, use --prefix.");
+            throw new VerbException(
+                $"Cannot write {path}: name a file in a directory that exists. To select keys, use --prefix."
+            );
         long exported;
         using var file = new ExportFile(path);
         using (var progress = context.Output.Progress())
-        using (var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true))
+        using (
+            var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true)
+        )
             exported = await WriteAsync(scan, output, delimiter, progress, cancellationToken);
         file.Complete();
-        context.Output.Result(new { exported, scan.ReadTimestamp }, $"Exported {Shown.Count(exported, "row")} to {path}, as of {scan.ReadTimestamp}.");
+        context.Output.Result(
+            new { exported, scan.ReadTimestamp },
+            $"Exported {Shown.Count(exported, "row")} to {path}, as of {scan.ReadTimestamp}."
+        );
         return ExitCode.Success;
     }
 
     /// <returns>Null for JSON lines.</returns>
-    private string? ChooseDelimiter(VerbContext context, string extension) => (context.Get(_format), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)), extension) switch
-    {
-        (_, _, ".xlsx" or ".xls" or ".ods") => throw new VerbException($"Export does not write {extension}. Spreadsheets open a file that ends in .csv."),
-        (_, _, ".gz" or ".zip" or ".zst" or ".xz" or ".bz2") => throw new VerbException("Export does not compress. Use: graindb export | gzip > FILE"),
-        (FileOptionTypes.JsonLines, not null, _) => throw new VerbException("--delimiter is only for CSV."),
-        (FileOptionTypes.JsonLines, _, _) => null,
-        (_, { } given, _) => given,
-        (_, _, ".tsv") => "\t",
-        (FileOptionTypes.Csv, _, _) or (_, _, ".csv") => ",",
-        _ => null,
-    };
+    private string? ChooseDelimiter(VerbContext context, string extension) =>
+        (context.Get(_format), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)), extension) switch
+        {
+            (_, _, ".xlsx" or ".xls" or ".ods") => throw new VerbException(
+                $"Export does not write {extension}. Spreadsheets open a file that ends in .csv."
+            ),
+            (_, _, ".gz" or ".zip" or ".zst" or ".xz" or ".bz2") => throw new VerbException(
+                "Export does not compress. Use: graindb export | gzip > FILE"
+            ),
+            (FileOptionTypes.JsonLines, not null, _) => throw new VerbException("--delimiter is only for CSV."),
+            (FileOptionTypes.JsonLines, _, _) => null,
+            (_, { } given, _) => given,
+            (_, _, ".tsv") => "\t",
+            (FileOptionTypes.Csv, _, _) or (_, _, ".csv") => ",",
+            _ => null,
+        };
 
-    private static async Task<long> WriteAsync(RowScan scan, Output output, string? delimiter, Progress? progress, CancellationToken cancellationToken)
+    private static async Task<long> WriteAsync(
+        RowScan scan,
+        Output output,
+        string? delimiter,
+        Progress? progress,
+        CancellationToken cancellationToken
+    )
     {
         using var csv = delimiter is null ? null : new CsvExport(output.Bytes, delimiter);
         var count = 0L;

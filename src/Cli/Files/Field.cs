@@ -9,7 +9,10 @@ namespace GrainDb.Cli.Files;
 /// <param name="Json">The JSON as the file has it; null in CSV.</param>
 internal sealed record Field(string Name, string? Cell, string? Json = null)
 {
-    /// <summary>Null for JSON that is not a string. It is decoded only on demand, because a stored document may hold strings that are not Unicode.</summary>
+    /// <summary>
+    /// Null for JSON that is not a string. It is decoded only on demand, because a stored document may hold strings
+    /// that are not Unicode.
+    /// </summary>
     public string? Text => Json is ['"', ..] ? Decode(Json) : Cell;
 
     public string Content => Text ?? Json!;
@@ -17,7 +20,9 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
     public bool IsEmpty => Cell is "" || Json is "null" or "\"\"";
 
     /// <summary>Makes <c>contentType</c>, <c>Content-Type</c> and <c>content type</c> one name.</summary>
-    public static string Normalize(string name) => string.Concat(name.Where(letter => !char.IsWhiteSpace(letter) && letter is not ('_' or '-'))).ToLowerInvariant();
+    public static string Normalize(string name) =>
+        string.Concat(name.Where(letter => !char.IsWhiteSpace(letter) && letter is not ('_' or '-')))
+            .ToLowerInvariant();
 
     private static string Decode(string json)
     {
@@ -27,7 +32,9 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
         }
         catch (InvalidOperationException)
         {
-            throw new VerbException(@"A string has half of a surrogate pair (\ud800 to \udfff). Use key64 or value64 for bytes that are not text.");
+            throw new VerbException(
+                @"A string has half of a surrogate pair (\ud800 to \udfff). Use key64 or value64 for bytes that are not text."
+            );
         }
     }
 }

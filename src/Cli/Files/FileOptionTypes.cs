@@ -10,14 +10,23 @@ internal static class FileOptionTypes
     public const string JsonLines = "jsonl";
 
     public static Option<string> Format(string byDefault) =>
-        new Option<string>("--format") { Description = $"CSV, or one JSON object a line. Default: {byDefault}." }.AcceptOnlyFromAmong(Csv, JsonLines);
+        new Option<string>("--format")
+        {
+            Description = $"CSV, or one JSON object a line. Default: {byDefault}.",
+        }.AcceptOnlyFromAmong(Csv, JsonLines);
 
-    public static Option<string> Delimiter(string byDefault) => OptionTypes.Text("--delimiter", "CHARACTER", $"What separates the cells of CSV: , ; | or tab. Default: {byDefault}.");
+    public static Option<string> Delimiter(string byDefault) =>
+        OptionTypes.Text(
+            "--delimiter",
+            "CHARACTER",
+            $"What separates the cells of CSV: , ; | or tab. Default: {byDefault}."
+        );
 
-    public static string? ReadDelimiter(string? text) => text switch
-    {
-        "tab" or @"\t" => "\t",
-        null or "," or ";" or "|" or "\t" => text,
-        _ => throw new VerbException($"--delimiter is '{text}'; it must be , ; | or tab."),
-    };
+    public static string? ReadDelimiter(string? text) =>
+        text switch
+        {
+            "tab" or @"\t" => "\t",
+            null or "," or ";" or "|" or "\t" => text,
+            _ => throw new VerbException($"--delimiter is '{text}'; it must be , ; | or tab."),
+        };
 }

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace GrainDb.Cli.Files;
 
 /// <summary>
-/// Keeps a spreadsheet from running a cell as a formula, by an apostrophe before it. Text that looks guarded already gets one more, so <see cref="Remove"/> undoes
-/// <see cref="Add"/> for any text.
+/// Keeps a spreadsheet from running a cell as a formula, by an apostrophe before it. Text that looks guarded already
+/// gets one more, so <see cref="Remove"/> undoes <see cref="Add"/> for any text.
 /// </summary>
 internal static partial class FormulaGuard
 {

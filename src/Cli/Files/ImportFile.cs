@@ -24,7 +24,9 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     /// <summary>What the user should know about how the file was understood, once all rows are read.</summary>
     public IReadOnlyList<string> Remarks { get; private set; } = [];
 
-    /// <summary>Copies a pipe to a temporary file, which only this user can read and which disappears when it is closed.</summary>
+    /// <summary>
+    /// Copies a pipe to a temporary file, which only this user can read and which disappears when it is closed.
+    /// </summary>
     public static async Task<Stream> SpoolAsync(Stream pipe, CancellationToken cancellationToken)
     {
         var file = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
@@ -73,25 +75,33 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
         }
     }
 
-    /// <summary>Another program can write the file at any time. If this returns, the rows so far come from the file as it was opened.</summary>
+    /// <summary>
+    /// Another program can write the file at any time. If this returns, the rows so far come from the file as it was
+    /// opened.
+    /// </summary>
     public void RequireUnchanged()
     {
         if (stream.Length != _length || WrittenAt(stream) != _writtenAt)
-            throw new VerbException("The file changed while import read it. Wait until it is written, or import a copy.");
+            throw new VerbException(
+                "The file changed while import read it. Wait until it is written, or import a copy."
+            );
     }
 
-    private static DateTime? WrittenAt(Stream stream) => stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
+    private static DateTime? WrittenAt(Stream stream) =>
+        stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
 
     private IEnumerable<string> Remark(CsvRecordReader? csv, Row? last)
     {
         if (csv is { HeaderLine: > 1 })
             yield return $"Skipped {Shown.Count(csv.HeaderLine - 1, "line")} above the header.";
         if (layout.Ignored.Count > 0)
-            yield return $"Warning: ignored {string.Join(", ", layout.Ignored)}. A row has key, value, contentType and expiresAt; --key-from stores all columns.";
+            yield return $"Warning: ignored {string.Join(", ", layout.Ignored)}. "
+                + "A row has key, value, contentType and expiresAt; --key-from stores all columns.";
         if (last is null)
             yield return "Warning: the file has no rows.";
         else if (csv is not null && layout.LooksLikeTotal(last))
-            yield return $"Warning: the last row may be a line of sums. It counts as data, with the key '{Shown.Key(last.Key.Bytes)}'.";
+            yield return "Warning: the last row may be a line of sums. "
+                + $"It counts as data, with the key '{Shown.Key(last.Key.Bytes)}'.";
     }
 
     private bool BeginsLikeJson()

@@ -7,27 +7,74 @@ namespace GrainDb.Cli.Files;
 
 internal sealed class ImportVerb : KeyspaceVerb
 {
-    private readonly Argument<string?> _file = new("FILE") { Description = "The file to read. Default: standard input.", Arity = ArgumentArity.ZeroOrOne };
-    private readonly Option<string> _keyFrom = OptionTypes.Text("--key-from", "COLUMN", "For your own table: the column or member with the key. The value is the row as JSON.");
-    private readonly Option<string> _valueFrom = OptionTypes.Text("--value-from", "COLUMN", "For your own table: store only this column or member.");
-    private readonly Option<string> _addPrefix = OptionTypes.Text("--add-prefix", "PREFIX", "Put this before every key.");
-    private readonly Option<bool> _dryRun = OptionTypes.Flag("--dry-run", "Print the rows instead of storing them. Needs no server.");
+    private readonly Argument<string?> _file = new("FILE")
+    {
+        Description = "The file to read. Default: standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string> _keyFrom = OptionTypes.Text(
+        "--key-from",
+        "COLUMN",
+        "For your own table: the column or member with the key. The value is the row as JSON."
+    );
+    private readonly Option<string> _valueFrom = OptionTypes.Text(
+        "--value-from",
+        "COLUMN",
+        "For your own table: store only this column or member."
+    );
+    private readonly Option<string> _addPrefix = OptionTypes.Text(
+        "--add-prefix",
+        "PREFIX",
+        "Put this before every key."
+    );
+    private readonly Option<bool> _dryRun = OptionTypes.Flag(
+        "--dry-run",
+        "Print the rows instead of storing them. Needs no server."
+    );
     private readonly Option<string> _format = FileOptionTypes.Format("detected");
     private readonly Option<string> _delimiter = FileOptionTypes.Delimiter("detected");
-    private readonly Option<string> _encoding = OptionTypes.Text("--encoding", "NAME", "For a file that is not Unicode, like windows-1252.");
-    private readonly Option<string> _dateFormat = OptionTypes.Text("--date-format", "FORMAT", "For expiries like 01/02/2030: d/M/yyyy or M/d/yyyy.");
-    private readonly Option<string> _timeZone = OptionTypes.Text("--time-zone", "ZONE", "For expiries without an offset, like UTC or Europe/Berlin.");
+    private readonly Option<string> _encoding = OptionTypes.Text(
+        "--encoding",
+        "NAME",
+        "For a file that is not Unicode, like windows-1252."
+    );
+    private readonly Option<string> _dateFormat = OptionTypes.Text(
+        "--date-format",
+        "FORMAT",
+        "For expiries like 01/02/2030: d/M/yyyy or M/d/yyyy."
+    );
+    private readonly Option<string> _timeZone = OptionTypes.Text(
+        "--time-zone",
+        "ZONE",
+        "For expiries without an offset, like UTC or Europe/Berlin."
+    );
 
     public ImportVerb()
-        : base("import", """
+        : base(
+            "import",
+            """
             Store the rows of a file of JSON lines or CSV.
             Rows have key and value, and can have contentType and expiresAt. They replace keys that exist.
             The whole file is checked before the first row is stored.
             Example: graindb import customers.csv --key-from id --add-prefix customers/
-            """)
+            """
+        )
     {
         Add(_file);
-        foreach (var option in new Option[] { _keyFrom, _valueFrom, _addPrefix, _dryRun, _format, _delimiter, _encoding, _dateFormat, _timeZone })
+        foreach (
+            var option in new Option[]
+            {
+                _keyFrom,
+                _valueFrom,
+                _addPrefix,
+                _dryRun,
+                _format,
+                _delimiter,
+                _encoding,
+                _dateFormat,
+                _timeZone,
+            }
+        )
             Add(option);
     }
 
@@ -36,13 +83,34 @@ internal sealed class ImportVerb : KeyspaceVerb
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var expiries = new ExpiryParser(context.Get(_dateFormat), context.Get(_timeZone));
-        var layout = new RowLayout(ToKey(context, context.Get(_addPrefix)), context.Get(_keyFrom), context.Get(_valueFrom), expiries);
+        var layout = new RowLayout(
+            ToKey(context, context.Get(_addPrefix)),
+            context.Get(_keyFrom),
+            context.Get(_valueFrom),
+            expiries
+        );
         var (keyspace, delimiter) = (KeyspaceName(context), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)));
         await using var input = context.OpenInput(context.Get(_file));
-        var importer = context.Get(_dryRun) ? null : new Importer(context.Connection.Client, keyspace, await context.Connection.IsEventualAsync(keyspace, cancellationToken));
+        var importer = context.Get(_dryRun)
+            ? null
+            : new Importer(
+                context.Connection.Client,
+                keyspace,
+                await context.Connection.IsEventualAsync(keyspace, cancellationToken)
+            );
         await using var spool = input.CanSeek ? null : await ImportFile.SpoolAsync(input, cancellationToken);
-        var format = context.Get(_format) ?? (Path.GetExtension(context.Get(_file)) is ".jsonl" or ".ndjson" or ".json" ? FileOptionTypes.JsonLines : null);
-        var file = new ImportFile(spool ?? input, layout) { Format = format, Encoding = context.Get(_encoding), Delimiter = delimiter };
+        var format = context.Get(_format)
+            ?? (
+                Path.GetExtension(context.Get(_file)) is ".jsonl" or ".ndjson" or ".json"
+                    ? FileOptionTypes.JsonLines
+                    : null
+            );
+        var file = new ImportFile(spool ?? input, layout)
+        {
+            Format = format,
+            Encoding = context.Get(_encoding),
+            Delimiter = delimiter,
+        };
 
         var rows = Check(context.Output, file, cancellationToken);
         if (importer is null)
@@ -82,11 +150,22 @@ internal sealed class ImportVerb : KeyspaceVerb
             if (output.IsJson)
                 row.PrintJson(output, isExact: true);
             else
-                table.Add(Shown.Key(row.Key.Bytes), row.Value!.Value.MediaType, Shown.Time(row.ExpiresAt) + (Importer.HasExpired(row) ? " (expired)" : ""), row.ShownValue);
+                table.Add(
+                    Shown.Key(row.Key.Bytes),
+                    row.Value!.Value.MediaType,
+                    Shown.Time(row.ExpiresAt) + (Importer.HasExpired(row) ? " (expired)" : ""),
+                    row.ShownValue
+                );
         }
     }
 
-    private static async Task StoreAsync(Output output, ImportFile file, long rows, Importer importer, CancellationToken cancellationToken)
+    private static async Task StoreAsync(
+        Output output,
+        ImportFile file,
+        long rows,
+        Importer importer,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -101,18 +180,27 @@ internal sealed class ImportVerb : KeyspaceVerb
                 }
 
                 importer.Add(line, row);
-                progress.Show($"{importer.Imported} of {rows} rows stored", (double)(importer.Imported + importer.Expired) / rows);
+                progress.Show(
+                    $"{importer.Imported} of {rows} rows stored",
+                    (double)(importer.Imported + importer.Expired) / rows
+                );
             }
 
             await importer.FlushAsync(cancellationToken);
         }
         catch
         {
-            output.Note($"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. You can import the file again.");
+            output.Note(
+                $"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. "
+                    + "You can import the file again."
+            );
             throw;
         }
 
         var skipped = importer.Expired > 0 ? $" Skipped {Shown.Count(importer.Expired, "expired row")}." : "";
-        output.Result(new { importer.Imported, importer.Expired }, $"Imported {Shown.Count(importer.Imported, "row")}.{skipped}");
+        output.Result(
+            new { importer.Imported, importer.Expired },
+            $"Imported {Shown.Count(importer.Imported, "row")}.{skipped}"
+        );
     }
 }

@@ -3,12 +3,18 @@ using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
-/// <summary>Stores rows in batches. One batch follows the other, so the last row of a key wins, and after a failure a known part of the file is stored.</summary>
+/// <summary>
+/// Stores rows in batches. One batch follows the other, so the last row of a key wins, and after a failure a known part
+/// of the file is stored.
+/// </summary>
 internal sealed class Importer(GrainDbClient client, string keyspace, bool isEventual)
 {
     public const int MaxBatchRows = 1000;
 
-    /// <summary>The server's default for <c>MaxValueBytes</c>. So a value that is too large travels alone, and its refusal names its line.</summary>
+    /// <summary>
+    /// The server's default for <c>MaxValueBytes</c>. So a value that is too large travels alone, and its refusal names
+    /// its line.
+    /// </summary>
     private const int MaxBatchBytes = 1024 * 1024;
 
     private const int ParallelEventualWrites = 32;
@@ -60,7 +66,8 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     private static int BytesOf(Row row) => row.Key.Bytes.Length + row.Value!.Value.Bytes.Length;
 
     /// <summary>The API takes only a time to live. So an expiry moves by the time that the request takes.</summary>
-    private static TimeSpan? TimeToLive(Row row) => (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
+    private static TimeSpan? TimeToLive(Row row) =>
+        (row.ExpiresAt - DateTimeOffset.UtcNow) is var left && left < ShortestTimeToLive ? ShortestTimeToLive : left;
 
     private Task<TransactionResult> TransactAsync(CancellationToken cancellationToken)
     {
@@ -70,8 +77,15 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
         return client.TransactAsync(request, cancellationToken);
     }
 
-    private Task ReplaceEachAsync(CancellationToken cancellationToken) => Parallel.ForEachAsync(
-        _batch.Values,
-        new ParallelOptions { MaxDegreeOfParallelism = ParallelEventualWrites, CancellationToken = cancellationToken },
-        async (row, token) => await client.EventualKeyspace(keyspace).ReplaceAsync(row.Key, row.Value!.Value, TimeToLive(row), token));
+    private Task ReplaceEachAsync(CancellationToken cancellationToken) =>
+        Parallel.ForEachAsync(
+            _batch.Values,
+            new ParallelOptions
+            {
+                MaxDegreeOfParallelism = ParallelEventualWrites,
+                CancellationToken = cancellationToken,
+            },
+            async (row, token) =>
+                await client.EventualKeyspace(keyspace).ReplaceAsync(row.Key, row.Value!.Value, TimeToLive(row), token)
+        );
 }

@@ -16,7 +16,9 @@ internal sealed class JsonLinesReader(SourceText text) : IRecordReader
         {
             // Before the line is read, because an array can be a whole large file on one line.
             if (text.Peek() == '[')
-                throw new VerbException("This is a JSON array, and import needs one object a line. Use: jq -c '.[]' FILE | graindb import");
+                throw new VerbException(
+                    "This is a JSON array, and import needs one object a line. Use: jq -c '.[]' FILE | graindb import"
+                );
             if (text.ReadLine()?.Trim() is not { } line)
                 yield break;
             if (line.Length > 0)
@@ -35,7 +37,10 @@ internal sealed class JsonLinesReader(SourceText text) : IRecordReader
         }
         catch (JsonException exception)
         {
-            throw new VerbException($"The JSON is not valid at byte {exception.BytePositionInLine + 1}. Each line must hold one whole object, as jq -c writes it.");
+            throw new VerbException(
+                $"The JSON is not valid at byte {exception.BytePositionInLine + 1}. "
+                    + "Each line must hold one whole object, as jq -c writes it."
+            );
         }
         catch (InvalidOperationException)
         {

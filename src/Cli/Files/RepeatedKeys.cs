@@ -4,8 +4,8 @@ using GrainDb.Client;
 namespace GrainDb.Cli.Files;
 
 /// <summary>
-/// Finds the first row that replaces an earlier one, as after a wrong <c>--key-from</c>, or where a spreadsheet has rounded long numbers. It remembers only recent
-/// keys, so that memory does not grow with the file.
+/// Finds the first row that replaces an earlier one, as after a wrong <c>--key-from</c>, or where a spreadsheet has
+/// rounded long numbers. It remembers only recent keys, so that memory does not grow with the file.
 /// </summary>
 internal sealed class RepeatedKeys
 {
@@ -20,7 +20,9 @@ internal sealed class RepeatedKeys
     {
         if (!_lines.TryAdd(key, line))
         {
-            Warning ??= $"Warning: line {line} repeats the key '{Shown.Cut(Shown.Key(key.Bytes))}' of line {_lines[key]}. The last row of each key wins.";
+            Warning ??=
+                $"Warning: line {line} repeats the key '{Shown.Cut(Shown.Key(key.Bytes))}' of line {_lines[key]}. "
+                + "The last row of each key wins.";
             return;
         }
 

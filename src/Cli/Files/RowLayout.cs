@@ -9,9 +9,15 @@ using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
-/// <summary>Makes a row of the fields of a record. It knows the server's fixed limits, so that import can refuse a file before it writes.</summary>
+/// <summary>
+/// Makes a row of the fields of a record. It knows the server's fixed limits, so that import can refuse a file before
+/// it writes.
+/// </summary>
 /// <param name="prefix">Goes before every key.</param>
-/// <param name="keyFrom">The field of the key in a user's own table. If it and <paramref name="valueFrom"/> are null, the fields are those of an export.</param>
+/// <param name="keyFrom">
+/// The field of the key in a user's own table. If it and <paramref name="valueFrom"/> are null, the fields are those of
+/// an export.
+/// </param>
 /// <param name="valueFrom">The field of the value in a user's own table; null for the whole record as JSON.</param>
 /// <param name="expiries">Reads <c>expiresAt</c>.</param>
 internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? valueFrom, ExpiryParser expiries)
@@ -21,16 +27,24 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     private const int MaxDaysToLive = 3650;
     private const int MaxIgnoredNames = 20;
 
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly string? _keyFrom = keyFrom ?? (valueFrom is null ? null : "key");
 
     /// <summary>The first names of fields that had content and mean nothing here.</summary>
     public HashSet<string> Ignored { get; } = [];
 
-    public string NeededColumns => _keyFrom is null ? "the columns key and value" : $"the column '{_keyFrom}' and at least one other";
+    public string NeededColumns =>
+        _keyFrom is null ? "the columns key and value" : $"the column '{_keyFrom}' and at least one other";
 
-    [GeneratedRegex(@"\A[-!#$%&'*+.^_`|~0-9A-Za-z]+/[-!#$%&'*+.^_`|~0-9A-Za-z]+ *(?:;[ -~]*)?\z", RegexOptions.None, Timeout.Infinite)]
+    [GeneratedRegex(
+        @"\A[-!#$%&'*+.^_`|~0-9A-Za-z]+/[-!#$%&'*+.^_`|~0-9A-Za-z]+ *(?:;[ -~]*)?\z",
+        RegexOptions.None,
+        Timeout.Infinite
+    )]
     private static partial Regex MediaType { get; }
 
     /// <summary>A line with one cell is no header: a title often is the name of the first column.</summary>
@@ -38,26 +52,43 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     {
         var normal = names.Where(name => name.Length > 0).Select(Field.Normalize).ToList();
         return _keyFrom is null
-            ? normal.Exists(name => name is "key" or "key64") && normal.Exists(name => name is "value" or "value64" or "json")
+            ? normal.Exists(name => name is "key" or "key64")
+                && normal.Exists(name => name is "value" or "value64" or "json")
             : normal.Count > 1 && normal.Contains(Field.Normalize(_keyFrom));
     }
 
     /// <summary>Whether a row has the key that spreadsheets give to their line of sums.</summary>
-    public bool LooksLikeTotal(Row row) => Field.Normalize(Encoding.UTF8.GetString(row.Key.Bytes.Span[prefix.Bytes.Length..])).TrimEnd(':') is "total" or "totals" or "grandtotal" or "sum";
+    public bool LooksLikeTotal(Row row) =>
+        Field.Normalize(Encoding.UTF8.GetString(row.Key.Bytes.Span[prefix.Bytes.Length..])).TrimEnd(':')
+            is "total"
+                or "totals"
+                or "grandtotal"
+                or "sum";
 
     public Row ToRow(List<Field> fields, string? json)
     {
-        var (key, value, expiresAt) = _keyFrom is null ? ReadExported(fields) : (KeyOf(Find(fields, _keyFrom)), ReadOwnValue(fields, json), null);
+        var (key, value, expiresAt) = _keyFrom is null
+            ? ReadExported(fields)
+            : (KeyOf(Find(fields, _keyFrom)), ReadOwnValue(fields, json), null);
         if (key.Length == 0)
             throw new VerbException($"The row has no key: '{_keyFrom}' is empty.");
         if (prefix.Bytes.Length + key.Length > MaxKeyBytes)
-            throw new VerbException($"The key has {prefix.Bytes.Length + key.Length} bytes; the limit is {MaxKeyBytes}.");
+            throw new VerbException(
+                $"The key has {prefix.Bytes.Length + key.Length} bytes; the limit is {MaxKeyBytes}."
+            );
         if (value.Bytes.Length > Values.MaxBytes)
-            throw new VerbException($"The value has {value.Bytes.Length} bytes; no server takes more than {Values.MaxBytes}.");
+            throw new VerbException(
+                $"The value has {value.Bytes.Length} bytes; no server takes more than {Values.MaxBytes}."
+            );
         if (value.MediaType.Length > MaxTypeLength || !MediaType.IsMatch(value.MediaType))
-            throw new VerbException($"The content type is '{Shown.Cut(value.MediaType)}'; it must be like text/plain, with at most {MaxTypeLength} characters.");
+            throw new VerbException(
+                $"The content type is '{Shown.Cut(value.MediaType)}'; "
+                    + $"it must be like text/plain, with at most {MaxTypeLength} characters."
+            );
         if (expiresAt > DateTimeOffset.UtcNow.AddDays(MaxDaysToLive))
-            throw new VerbException($"The expiry {Shown.Time(expiresAt)} is more than {MaxDaysToLive} days away. Leave it empty for never.");
+            throw new VerbException(
+                $"The expiry {Shown.Time(expiresAt)} is more than {MaxDaysToLive} days away. Leave it empty for never."
+            );
         return new Row(new Key((byte[])[.. prefix.Bytes.Span, .. key]), value, expiresAt);
     }
 
@@ -65,7 +96,12 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     {
         if (valueFrom is not null)
             return ValueOf(Find(fields, valueFrom));
-        var bytes = json is null ? JsonSerializer.SerializeToUtf8Bytes(fields.ToDictionary(field => field.Name, field => field.Text), Readable) : Encoding.UTF8.GetBytes(json);
+        var bytes = json is null
+            ? JsonSerializer.SerializeToUtf8Bytes(
+                fields.ToDictionary(field => field.Name, field => field.Text),
+                Readable
+            )
+            : Encoding.UTF8.GetBytes(json);
         return new Blob(bytes, Connection.JsonType);
     }
 
@@ -76,7 +112,8 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
         {
             var name = Field.Normalize(field.Name);
             // Scans also give a version, which a new write cannot keep.
-            var isKnown = name is "key" or "key64" or "value" or "value64" or "json" or "contenttype" or "expiresat" or "version";
+            var isKnown =
+                name is "key" or "key64" or "value" or "value64" or "json" or "contenttype" or "expiresat" or "version";
             if (isKnown && !named.TryAdd(name, field))
                 throw new VerbException($"The row has '{field.Name}' twice.");
             if (!isKnown && !field.IsEmpty && Ignored.Count < MaxIgnoredNames)
@@ -85,7 +122,9 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
 
         var key = Given("key64") is { } key64 ? Values.FromBase64(key64.Content, "key64") : KeyOf(Given("key"));
         if (key.Length == 0)
-            throw new VerbException("The row has no key. If another column or member has it, name that with --key-from.");
+            throw new VerbException(
+                "The row has no key. If another column or member has it, name that with --key-from."
+            );
         if (Given("key") is { } text && !key.AsSpan().SequenceEqual(KeyOf(text)))
             throw new VerbException("key and key64 name different keys. Keep one.");
         var value = (Given("value"), Given("value64"), Given("json")) switch
@@ -93,37 +132,63 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
             ({ } plain, null, null) => ValueOf(plain),
             (null, { } binary, null) => new Blob(Values.FromBase64(binary.Content, "value64"), Values.BinaryType),
             (null, null, { } document) => DocumentOf(document),
-            (null, null, null) when named.GetValueOrDefault("json") is { Json: not null } document => DocumentOf(document),
+            (null, null, null) when named.GetValueOrDefault("json") is { Json: not null } document => DocumentOf(
+                document
+            ),
             (null, null, null) when named.GetValueOrDefault("value") is { } empty => ValueOf(empty),
-            (null, null, null) when named.GetValueOrDefault("value64") is { Text: not null } => new Blob(default, Values.BinaryType),
-            _ => throw new VerbException("The row needs exactly one of value, json and value64. To store the whole row, use --key-from."),
+            (null, null, null) when named.GetValueOrDefault("value64") is { Text: not null } => new Blob(
+                default,
+                Values.BinaryType
+            ),
+            _ => throw new VerbException(
+                "The row needs exactly one of value, json and value64. To store the whole row, use --key-from."
+            ),
         };
-        return (key, value with { MediaType = Setting("contenttype") ?? value.MediaType }, Setting("expiresat") is { } time ? expiries.Parse(time) : null);
+        return (
+            key,
+            value with
+            {
+                MediaType = Setting("contenttype") ?? value.MediaType,
+            },
+            Setting("expiresat") is { } time ? expiries.Parse(time) : null
+        );
 
         Field? Given(string name) => named.GetValueOrDefault(name) is { IsEmpty: false } field ? field : null;
         string? Setting(string name) => Given(name)?.Content.Trim() is { Length: > 0 } content ? content : null;
     }
 
     private static Field Find(List<Field> fields, string name) =>
-        (fields.FindAll(field => field.Name == name) is { Count: > 0 } exact ? exact : fields.FindAll(field => Field.Normalize(field.Name) == Field.Normalize(name))) switch
+        (
+            fields.FindAll(field => field.Name == name) is { Count: > 0 } exact
+                ? exact
+                : fields.FindAll(field => Field.Normalize(field.Name) == Field.Normalize(name))
+        ) switch
         {
             [var only] => only,
-            [] => throw new VerbException($"The row has no '{name}'. It has: {Shown.Cut(string.Join(", ", fields.Select(field => field.Name)))}."),
+            [] => throw new VerbException(
+                $"The row has no '{name}'. It has: {Shown.Cut(string.Join(", ", fields.Select(field => field.Name)))}."
+            ),
             _ => throw new VerbException($"The row has '{name}' twice."),
         };
 
-    private static byte[] KeyOf(Field? field) => field switch
-    {
-        null or { IsEmpty: true } => [],
-        { Json: ['{' or '[', ..] } => throw new VerbException($"The key is {Shown.Cut(field.Content)}; it must be a string or a number."),
-        _ => Encoding.UTF8.GetBytes(field.Content),
-    };
+    private static byte[] KeyOf(Field? field) =>
+        field switch
+        {
+            null or { IsEmpty: true } => [],
+            { Json: ['{' or '[', ..] } => throw new VerbException(
+                $"The key is {Shown.Cut(field.Content)}; it must be a string or a number."
+            ),
+            _ => Encoding.UTF8.GetBytes(field.Content),
+        };
 
-    private static Blob ValueOf(Field field) => new(Encoding.UTF8.GetBytes(field.Content), field.Text is null ? Connection.JsonType : Values.TextType);
+    private static Blob ValueOf(Field field) =>
+        new(Encoding.UTF8.GetBytes(field.Content), field.Text is null ? Connection.JsonType : Values.TextType);
 
     private static Blob DocumentOf(Field field)
     {
         var value = new Blob(Encoding.UTF8.GetBytes(field.Json ?? field.Content), Connection.JsonType);
-        return field.Json is not null || Values.IsJson(value) ? value : throw new VerbException($"The column json holds '{Shown.Cut(field.Content)}', which is not JSON.");
+        return field.Json is not null || Values.IsJson(value)
+            ? value
+            : throw new VerbException($"The column json holds '{Shown.Cut(field.Content)}', which is not JSON.");
     }
 }

@@ -4,13 +4,19 @@ using GrainDb.Cli.Running;
 
 namespace GrainDb.Cli.Files;
 
-/// <summary>The text of a file to import, from its beginning. It bounds the length of a row, so that a wrong file cannot fill the memory.</summary>
+/// <summary>
+/// The text of a file to import, from its beginning. It bounds the length of a row, so that a wrong file cannot fill
+/// the memory.
+/// </summary>
 internal sealed class SourceText : TextReader
 {
     /// <summary>Room for the largest value with every byte escaped as <c>\u0000</c>.</summary>
     public const int MaxRowLength = 100 * 1024 * 1024;
 
-    /// <summary>Stands for bytes that cannot be decoded. An exception would come while the reader is a buffer ahead, and name the wrong line.</summary>
+    /// <summary>
+    /// Stands for bytes that cannot be decoded. An exception would come while the reader is a buffer ahead, and name
+    /// the wrong line.
+    /// </summary>
     private static readonly string Undecodable = $"\uFFFD{Guid.NewGuid():N}";
 
     private readonly StreamReader _reader;
@@ -24,7 +30,9 @@ internal sealed class SourceText : TextReader
         stream.Position = 0;
         var name = head[..stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)] switch
         {
-            [(byte)'P', (byte)'K', 3, 4] or [0xD0, 0xCF, 0x11, 0xE0] => throw new VerbException("The file is a workbook or a ZIP archive. Save the sheet as CSV, or unpack it."),
+            [(byte)'P', (byte)'K', 3, 4] or [0xD0, 0xCF, 0x11, 0xE0] => throw new VerbException(
+                "The file is a workbook or a ZIP archive. Save the sheet as CSV, or unpack it."
+            ),
             [0x1F, 0x8B, ..] => throw new VerbException("The file is compressed. Use: gunzip -c FILE | graindb import"),
             [0xEF, 0xBB, 0xBF, ..] => "utf-8",
             [0xFF, 0xFE, 0, 0] => "utf-32",
@@ -34,15 +42,25 @@ internal sealed class SourceText : TextReader
             _ => encoding ?? "utf-8",
         };
         stream.Position = 0;
-        _reader = new StreamReader(stream, Find(name), detectEncodingFromByteOrderMarks: false, bufferSize: 64 * 1024, leaveOpen: true);
+        _reader = new StreamReader(
+            stream,
+            Find(name),
+            detectEncodingFromByteOrderMarks: false,
+            bufferSize: 64 * 1024,
+            leaveOpen: true
+        );
     }
 
     public void BeginRow() => _rowLength = 0;
 
     /// <summary>Returns text that this reader has read, unless some of its bytes were wrong.</summary>
-    public string RequireDecoded(string text) => text.Contains(Undecodable, StringComparison.Ordinal)
-        ? throw new VerbException($"The text is not {_reader.CurrentEncoding.WebName}. Save the file as UTF-8, or name its encoding, like --encoding windows-1252.")
-        : text;
+    public string RequireDecoded(string text) =>
+        text.Contains(Undecodable, StringComparison.Ordinal)
+            ? throw new VerbException(
+                $"The text is not {_reader.CurrentEncoding.WebName}. "
+                    + "Save the file as UTF-8, or name its encoding, like --encoding windows-1252."
+            )
+            : text;
 
     public override int Peek() => _reader.Peek();
 
@@ -72,15 +90,21 @@ internal sealed class SourceText : TextReader
         var fallback = new DecoderReplacementFallback(Undecodable);
         try
         {
-            return CodePagesEncodingProvider.Instance.GetEncoding(name, EncoderFallback.ExceptionFallback, fallback) ?? Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, fallback);
+            return CodePagesEncodingProvider.Instance.GetEncoding(name, EncoderFallback.ExceptionFallback, fallback)
+                ?? Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, fallback);
         }
         catch (Exception exception) when (exception is ArgumentException or NotSupportedException)
         {
-            throw new VerbException($"--encoding is '{name}'; it must be a name like utf-8, windows-1252, macintosh or shift_jis.");
+            throw new VerbException(
+                $"--encoding is '{name}'; it must be a name like utf-8, windows-1252, macintosh or shift_jis."
+            );
         }
     }
 
-    private int Count(int characters) => (_rowLength += characters) <= MaxRowLength
-        ? characters
-        : throw new VerbException($"The row is longer than the limit of {Shown.Size(MaxRowLength)}. Look for a quote that is not closed.");
+    private int Count(int characters) =>
+        (_rowLength += characters) <= MaxRowLength
+            ? characters
+            : throw new VerbException(
+                $"The row is longer than the limit of {Shown.Size(MaxRowLength)}. Look for a quote that is not closed."
+            );
 }

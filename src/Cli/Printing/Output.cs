@@ -5,10 +5,16 @@ using System.Text.Json;
 
 namespace GrainDb.Cli.Printing;
 
-/// <summary>Prints results to standard output and remarks to standard error. It escapes control characters in all text, because stored data must not steer a terminal.</summary>
+/// <summary>
+/// Prints results to standard output and remarks to standard error. It escapes control characters in all text, because
+/// stored data must not steer a terminal.
+/// </summary>
 internal sealed class Output(Shell shell, bool isJson) : IDisposable
 {
-    private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions JsonOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly ArrayBufferWriter<byte> _document = new();
 
@@ -30,7 +36,8 @@ internal sealed class Output(Shell shell, bool isJson) : IDisposable
     }
 
     /// <summary>Prints an object, or the <see cref="JsonElement"/> of an answer, on one line.</summary>
-    public void Json(object document) => Json(json => JsonSerializer.Serialize(json, document, JsonSerializerOptions.Web));
+    public void Json(object document) =>
+        Json(json => JsonSerializer.Serialize(json, document, JsonSerializerOptions.Web));
 
     public void Json(Action<Utf8JsonWriter> write)
     {
@@ -38,14 +45,20 @@ internal sealed class Output(Shell shell, bool isJson) : IDisposable
         using (var json = new Utf8JsonWriter(_document, JsonOptions))
             write(json);
         // Stored JSON is copied unchanged, and its strings can hold control characters above ASCII.
-        Bytes.Write(shell.IsOutputTerminal ? Encoding.UTF8.GetBytes(Shown.Lines(Encoding.UTF8.GetString(_document.WrittenSpan))) : _document.WrittenSpan);
+        Bytes.Write(
+            shell.IsOutputTerminal
+                ? Encoding.UTF8.GetBytes(Shown.Lines(Encoding.UTF8.GetString(_document.WrittenSpan)))
+                : _document.WrittenSpan
+        );
         Bytes.WriteByte((byte)'\n');
     }
 
     /// <summary>Begins a table. Dispose it to print its last rows.</summary>
     public Table Table(params string[] headings) => new(this, headings);
 
-    /// <summary>Begins to show progress, if standard error is a terminal. Dispose it before you print anything else.</summary>
+    /// <summary>
+    /// Begins to show progress, if standard error is a terminal. Dispose it before you print anything else.
+    /// </summary>
     public Progress Progress()
     {
         Flush();

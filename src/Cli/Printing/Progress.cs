@@ -22,14 +22,14 @@ internal sealed class Progress(TextWriter terminal) : IDisposable
             return;
         _shownAt = Stopwatch.GetTimestamp();
         if (fraction is >= 0 and <= 1)
-            text = $"[{new string('#', (int)(fraction * BarWidth)),-BarWidth}] {fraction,4:0%} {text}";
-        terminal.Write($"\r{Shown.Cut(Shown.Line(text), LineWidth),-LineWidth}");
+            text = $"[{new string('#', (int)(fraction * BarWidth)), -BarWidth}] {fraction, 4:0%} {text}";
+        terminal.Write($"\r{Shown.Cut(Shown.Line(text), LineWidth), -LineWidth}");
     }
 
     public void Dispose()
     {
         if (_shownAt is not null)
-            terminal.Write($"\r{"",LineWidth}\r");
+            terminal.Write($"\r{"", LineWidth}\r");
         _shownAt = null;
     }
 }

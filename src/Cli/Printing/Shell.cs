@@ -24,8 +24,8 @@ internal sealed record Shell(Stream Input, Stream Output, TextWriter Errors, Fun
     }
 
     /// <summary>
-    /// The console's stream ignores a closed pipe, so <c>watch | head</c> would never end. A file stream reports it. But that keeps its own offset in a file, and
-    /// the next command would overwrite this one's output.
+    /// The console's stream ignores a closed pipe, so <c>watch | head</c> would never end. A file stream reports it.
+    /// But that keeps its own offset in a file, and the next command would overwrite this one's output.
     /// </summary>
     private static Stream OpenOutput()
     {

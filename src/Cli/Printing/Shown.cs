@@ -19,33 +19,42 @@ internal static partial class Shown
 
     /// <summary>Like <see cref="Line"/>, but keeps line breaks and tabs.</summary>
     public static string Lines(string text) =>
-        Controls.Replace(text.Replace("\r\n", "\n", StringComparison.Ordinal), found => found.Value is "\n" or "\t" ? found.Value : Escape(found.Value[0]));
+        Controls.Replace(text.Replace("\r\n", "\n", StringComparison.Ordinal), found =>
+            found.Value is "\n" or "\t" ? found.Value : Escape(found.Value[0])
+        );
 
-    public static string Key(ReadOnlyMemory<byte> key) => Utf8.IsValid(key.Span) ? Encoding.UTF8.GetString(key.Span) : $"base64:{Base64Url.EncodeToString(key.Span)}";
+    public static string Key(ReadOnlyMemory<byte> key) =>
+        Utf8.IsValid(key.Span) ? Encoding.UTF8.GetString(key.Span) : $"base64:{Base64Url.EncodeToString(key.Span)}";
 
     /// <summary>The beginning of a value, for a table.</summary>
-    public static string Value(ReadOnlyMemory<byte> value) => Utf8.IsValid(value.Span) ? Cut(Encoding.UTF8.GetString(value.Span)) : $"(binary, {Size(value.Length)})";
+    public static string Value(ReadOnlyMemory<byte> value) =>
+        Utf8.IsValid(value.Span) ? Cut(Encoding.UTF8.GetString(value.Span)) : $"(binary, {Size(value.Length)})";
 
     public static string Cut(string text, int width = ValueWidth) =>
-        text.Length <= width ? text : $"{text.AsSpan(0, char.IsLowSurrogate(text[width - 1]) ? width - 2 : width - 1)}…";
+        text.Length <= width
+            ? text
+            : $"{text.AsSpan(0, char.IsLowSurrogate(text[width - 1]) ? width - 2 : width - 1)}…";
 
-    public static string Time(DateTimeOffset? time) => time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'") ?? "-";
+    public static string Time(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'") ?? "-";
 
     public static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 
-    public static string Size(double bytes) => bytes switch
-    {
-        < 1 << 10 => $"{bytes} B",
-        < 1 << 20 => $"{bytes / (1 << 10):0.#} KiB",
-        < 1 << 30 => $"{bytes / (1 << 20):0.#} MiB",
-        _ => $"{bytes / (1 << 30):0.#} GiB",
-    };
+    public static string Size(double bytes) =>
+        bytes switch
+        {
+            < 1 << 10 => $"{bytes} B",
+            < 1 << 20 => $"{bytes / (1 << 10):0.#} KiB",
+            < 1 << 30 => $"{bytes / (1 << 20):0.#} MiB",
+            _ => $"{bytes / (1 << 30):0.#} GiB",
+        };
 
-    private static string Escape(char control) => control switch
-    {
-        '\n' => @"\n",
-        '\r' => @"\r",
-        '\t' => @"\t",
-        _ => $@"\u{(int)control:x4}",
-    };
+    private static string Escape(char control) =>
+        control switch
+        {
+            '\n' => @"\n",
+            '\r' => @"\r",
+            '\t' => @"\t",
+            _ => $@"\u{(int)control:x4}",
+        };
 }

@@ -1,6 +1,9 @@
 namespace GrainDb.Cli.Printing;
 
-/// <summary>Prints rows in aligned columns. It holds back a bounded number of rows to measure them, so a table can have any length.</summary>
+/// <summary>
+/// Prints rows in aligned columns. It holds back a bounded number of rows to measure them, so a table can have any
+/// length.
+/// </summary>
 internal sealed class Table(Output output, string[] headings) : IDisposable
 {
     private const int MaxHeldRows = 1000;

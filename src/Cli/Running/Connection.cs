@@ -5,8 +5,8 @@ using GrainDb.Client.Http;
 namespace GrainDb.Cli.Running;
 
 /// <summary>
-/// The database: the client, and plain JSON for routes that the client does not have. Both share one transport, so they fail over and repeat requests alike, and
-/// throw <see cref="GrainDbException"/>.
+/// The database: the client, and plain JSON for routes that the client does not have. Both share one transport, so they
+/// fail over and repeat requests alike, and throw <see cref="GrainDbException"/>.
 /// </summary>
 internal sealed class Connection : IDisposable
 {
@@ -16,7 +16,12 @@ internal sealed class Connection : IDisposable
 
     public Connection(GrainDbClientOptions options)
     {
-        var handler = new SocketsHttpHandler { ConnectTimeout = TimeSpan.FromSeconds(2), AllowAutoRedirect = false, UseCookies = false };
+        var handler = new SocketsHttpHandler
+        {
+            ConnectTimeout = TimeSpan.FromSeconds(2),
+            AllowAutoRedirect = false,
+            UseCookies = false,
+        };
         ServerTrust.Configure(handler, options.CaFile, $"--ca or {CommonOptions.CaVariable}");
         _transport = new Transport(options, handler, TimeProvider.System);
         Client = new GrainDbClient(_transport);
@@ -24,12 +29,30 @@ internal sealed class Connection : IDisposable
 
     public GrainDbClient Client { get; }
 
-    public Task<JsonElement> GetAsync(string path, CancellationToken cancellationToken) => ReadAsync(Call.Harmless(HttpMethod.Get, path), cancellationToken);
+    public Task<JsonElement> GetAsync(string path, CancellationToken cancellationToken) =>
+        ReadAsync(Call.Harmless(HttpMethod.Get, path), cancellationToken);
 
-    /// <summary>Sends a change, with a body as JSON unless that is null. After a lost answer it is sent again with the same <c>Idempotency-Key</c>.</summary>
-    public Task<JsonElement> ChangeAsync(HttpMethod method, string path, object? body, CancellationToken cancellationToken) => ReadAsync(
-        body is null ? Call.Write(method, path) : Call.Write(method, path, body: JsonSerializer.SerializeToUtf8Bytes(body, JsonSerializerOptions.Web), mediaType: JsonType),
-        cancellationToken);
+    /// <summary>
+    /// Sends a change, with a body as JSON unless that is null. After a lost answer it is sent again with the same
+    /// <c>Idempotency-Key</c>.
+    /// </summary>
+    public Task<JsonElement> ChangeAsync(
+        HttpMethod method,
+        string path,
+        object? body,
+        CancellationToken cancellationToken
+    ) =>
+        ReadAsync(
+            body is null
+                ? Call.Write(method, path)
+                : Call.Write(
+                    method,
+                    path,
+                    body: JsonSerializer.SerializeToUtf8Bytes(body, JsonSerializerOptions.Web),
+                    mediaType: JsonType
+                ),
+            cancellationToken
+        );
 
     /// <returns>The body of the answer; an undefined element if it has none.</returns>
     public async Task<JsonElement> ReadAsync(Call call, CancellationToken cancellationToken)
@@ -39,10 +62,12 @@ internal sealed class Connection : IDisposable
     }
 
     /// <returns>The answer, which can be a refusal.</returns>
-    public Task<Answer> SendAsync(Call call, CancellationToken cancellationToken) => _transport.SendAsync(call, cancellationToken);
+    public Task<Answer> SendAsync(Call call, CancellationToken cancellationToken) =>
+        _transport.SendAsync(call, cancellationToken);
 
     public async Task<bool> IsEventualAsync(string keyspace, CancellationToken cancellationToken) =>
-        (await GetAsync($"/v1/keyspaces/{Uri.EscapeDataString(keyspace)}", cancellationToken)).Text("family") == "eventual";
+        (await GetAsync($"/v1/keyspaces/{Uri.EscapeDataString(keyspace)}", cancellationToken)).Text("family")
+        == "eventual";
 
     public void Dispose()
     {

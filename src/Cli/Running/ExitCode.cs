@@ -5,7 +5,10 @@ internal static class ExitCode
 {
     public const int Success = 0;
 
-    /// <summary>The database answered, and the answer is no: a key is missing, a condition does not hold, the cluster is not healthy.</summary>
+    /// <summary>
+    /// The database answered, and the answer is no: a key is missing, a condition does not hold, the cluster is not
+    /// healthy.
+    /// </summary>
     public const int No = 1;
 
     /// <summary>The command line is wrong, or a file is wrong or cannot be read or written.</summary>

@@ -6,12 +6,23 @@ namespace GrainDb.Cli.Running;
 /// <summary>Kinds of options that several verbs have.</summary>
 internal static class OptionTypes
 {
-    /// <summary>An option without a value. A plain <c>Option&lt;bool&gt;</c> would swallow the value of <c>put dark --json true</c>.</summary>
-    public static Option<bool> Flag(string name, string description) => new(name) { Description = description, Arity = ArgumentArity.Zero };
+    /// <summary>
+    /// An option without a value. A plain <c>Option&lt;bool&gt;</c> would swallow the value of
+    /// <c>put dark --json true</c>.
+    /// </summary>
+    public static Option<bool> Flag(string name, string description) =>
+        new(name) { Description = description, Arity = ArgumentArity.Zero };
 
-    public static Option<string> Text(string name, string placeholder, string description) => new(name) { Description = description, HelpName = placeholder };
+    public static Option<string> Text(string name, string placeholder, string description) =>
+        new(name) { Description = description, HelpName = placeholder };
 
-    public static Option<string> Keyspace() => new("--keyspace", "-k") { Description = "The keyspace.", HelpName = "NAME", DefaultValueFactory = _ => "default" };
+    public static Option<string> Keyspace() =>
+        new("--keyspace", "-k")
+        {
+            Description = "The keyspace.",
+            HelpName = "NAME",
+            DefaultValueFactory = _ => "default",
+        };
 
     public static Option<string> IfVersion()
     {
@@ -24,20 +35,31 @@ internal static class OptionTypes
         return option;
     }
 
-    public static Option<int?> Count(string name, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "N",
-        CustomParser = result => int.TryParse(result.Tokens[0].Value, out var count) && count > 0 ? count : Refuse<int>(result, name, "a whole number above 0"),
-    };
+    public static Option<int?> Count(string name, string description) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = "N",
+            CustomParser = result =>
+                int.TryParse(result.Tokens[0].Value, out var count) && count > 0
+                    ? count
+                    : Refuse<int>(result, name, "a whole number above 0"),
+        };
 
     /// <summary>A duration as the API writes it.</summary>
-    public static Option<TimeSpan?> Duration(string name, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "DURATION",
-        CustomParser = result => ParseDuration(result.Tokens[0].Value) ?? Refuse<TimeSpan>(result, name, "a whole number above 0 with its unit, like 500ms, 30s, 15m, 1h or 7d"),
-    };
+    public static Option<TimeSpan?> Duration(string name, string description) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = "DURATION",
+            CustomParser = result =>
+                ParseDuration(result.Tokens[0].Value)
+                ?? Refuse<TimeSpan>(
+                    result,
+                    name,
+                    "a whole number above 0 with its unit, like 500ms, 30s, 15m, 1h or 7d"
+                ),
+        };
 
     private static TimeSpan? ParseDuration(string text)
     {

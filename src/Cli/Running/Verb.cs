@@ -13,11 +13,18 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <summary>EPIPE, on Linux and macOS.</summary>
     private const int BrokenPipe = 32;
 
-    /// <summary>The time limit of a request without <c>--timeout</c>. Long work should outlast a slow failover.</summary>
+    /// <summary>
+    /// The time limit of a request without <c>--timeout</c>. Long work should outlast a slow failover.
+    /// </summary>
     protected virtual TimeSpan DefaultTimeout => CommonOptions.UsualTimeout;
 
     /// <summary>Runs the verb, and turns its failure into a message and an <see cref="ExitCode"/>.</summary>
-    public async Task<int> ExecuteAsync(ParseResult parsed, CommonOptions common, Shell shell, CancellationToken cancellationToken)
+    public async Task<int> ExecuteAsync(
+        ParseResult parsed,
+        CommonOptions common,
+        Shell shell,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -43,17 +50,34 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <returns>An <see cref="ExitCode"/>.</returns>
     protected abstract Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken);
 
-    private static (int Code, string Message) Explain(Exception exception) => exception switch
-    {
-        VerbException ended => (ended.Code, ended.Message),
-        GrainDbException { Outcome: not Outcome.NotApplied } failed => (ExitCode.OutcomeUnknown, $"{failed.Detail} ({failed.Code}) The request may have taken effect."),
-        GrainDbException { Code: "no_answer" } failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code}) Name a running node with --endpoint or {CommonOptions.EndpointVariable}."),
-        GrainDbException { Code: "unauthenticated" } failed => (ExitCode.Failed, $"The API key in {CommonOptions.KeyVariable} is missing, wrong, expired or revoked. ({failed.Code})"),
-        GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code})"),
-        // The client checks addresses and headers before it sends anything.
-        ArgumentException wrong => (ExitCode.WrongInput, wrong.Message.Replace($" (Parameter '{wrong.ParamName}')", "", StringComparison.Ordinal)),
-        IOException or UnauthorizedAccessException => (ExitCode.WrongInput, exception.Message),
-        JsonException => (ExitCode.OutcomeUnknown, $"The answer is not that of a GrainDb server; check --endpoint. {exception.Message}"),
-        _ => (ExitCode.OutcomeUnknown, $"failed: {exception}"),
-    };
+    private static (int Code, string Message) Explain(Exception exception) =>
+        exception switch
+        {
+            VerbException ended => (ended.Code, ended.Message),
+            GrainDbException { Outcome: not Outcome.NotApplied } failed => (
+                ExitCode.OutcomeUnknown,
+                $"{failed.Detail} ({failed.Code}) The request may have taken effect."
+            ),
+            GrainDbException { Code: "no_answer" } failed => (
+                ExitCode.Failed,
+                $"{failed.Detail} ({failed.Code}) Name a running node with --endpoint or "
+                    + $"{CommonOptions.EndpointVariable}."
+            ),
+            GrainDbException { Code: "unauthenticated" } failed => (
+                ExitCode.Failed,
+                $"The API key in {CommonOptions.KeyVariable} is missing, wrong, expired or revoked. ({failed.Code})"
+            ),
+            GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code})"),
+            // The client checks addresses and headers before it sends anything.
+            ArgumentException wrong => (
+                ExitCode.WrongInput,
+                wrong.Message.Replace($" (Parameter '{wrong.ParamName}')", "", StringComparison.Ordinal)
+            ),
+            IOException or UnauthorizedAccessException => (ExitCode.WrongInput, exception.Message),
+            JsonException => (
+                ExitCode.OutcomeUnknown,
+                $"The answer is not that of a GrainDb server; check --endpoint. {exception.Message}"
+            ),
+            _ => (ExitCode.OutcomeUnknown, $"failed: {exception}"),
+        };
 }

@@ -4,7 +4,8 @@ using GrainDb.Cli.Printing;
 namespace GrainDb.Cli.Running;
 
 /// <summary>What one run of a verb works with.</summary>
-internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shell shell, TimeSpan defaultTimeout) : IDisposable
+internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shell shell, TimeSpan defaultTimeout)
+    : IDisposable
 {
     private Connection? _connection;
 
@@ -27,7 +28,9 @@ internal sealed class VerbContext(ParseResult parsed, CommonOptions common, Shel
         if (path is null or "-")
             return shell.Input;
         // A spreadsheet program on Windows keeps its file open for writing.
-        return Directory.Exists(path) ? throw new VerbException($"{path} is a directory; name a file.") : File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        return Directory.Exists(path)
+            ? throw new VerbException($"{path} is a directory; name a file.")
+            : File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
     }
 
     /// <summary>Reads all of <see cref="OpenInput"/>, and stops as soon as it is too long.</summary>

@@ -3,25 +3,40 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace GrainDb.Client.Caching;
 
-/// <summary>A cache in an eventual keyspace that keeps siblings. <see cref="CacheEntry"/> decides between them.</summary>
-internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string prefix, TimeProvider time) : IDistributedCache
+/// <summary>
+/// A cache in an eventual keyspace that keeps siblings. <see cref="CacheEntry"/> decides between them.
+/// </summary>
+internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string prefix, TimeProvider time)
+    : IDistributedCache
 {
     private const int Turns = 1024;
     private const int MostAttempts = 10;
 
-    /// <summary>After this time a writer goes on without its turn, so that time limits do not add up while the database is down.</summary>
+    /// <summary>
+    /// After this time a writer goes on without its turn, so that time limits do not add up while the database is down.
+    /// </summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>Writers of a key take turns within this program. Else each would leave a sibling, which every later read has to carry.</summary>
+    /// <summary>
+    /// Writers of a key take turns within this program. Else each would leave a sibling, which every later read has to
+    /// carry.
+    /// </summary>
     private readonly SemaphoreSlim[] _turns = [.. Enumerable.Range(0, Turns).Select(_ => new SemaphoreSlim(1))];
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) => (await ReadAsync(KeyOf(key), mustRenew: false, token))?.Value.ToArray();
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
+        (await ReadAsync(KeyOf(key), mustRenew: false, token))?.Value.ToArray();
 
-    public Task RefreshAsync(string key, CancellationToken token = default) => ReadAsync(KeyOf(key), mustRenew: true, token);
+    public Task RefreshAsync(string key, CancellationToken token = default) =>
+        ReadAsync(KeyOf(key), mustRenew: true, token);
 
-    public Task SetAsync(string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
+    public Task SetAsync(
+        string key,
+        byte[] value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token = default
+    )
     {
         ArgumentNullException.ThrowIfNull(value);
         ArgumentNullException.ThrowIfNull(options);
@@ -29,14 +44,16 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
         return WriteAsync(KeyOf(key), found => entry.Replacing(found, Now), token);
     }
 
-    public Task RemoveAsync(string key, CancellationToken token = default) => WriteAsync(KeyOf(key), found => found.Count == 0 ? null : CacheEntry.Removed.Replacing(found, Now), token);
+    public Task RemoveAsync(string key, CancellationToken token = default) =>
+        WriteAsync(KeyOf(key), found => found.Count == 0 ? null : CacheEntry.Removed.Replacing(found, Now), token);
 
     // Task.Run leaves the caller's synchronization context, which the caller blocks.
     public byte[]? Get(string key) => Task.Run(() => GetAsync(key)).GetAwaiter().GetResult();
 
     public void Refresh(string key) => Task.Run(() => RefreshAsync(key)).GetAwaiter().GetResult();
 
-    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) => Task.Run(() => SetAsync(key, value, options)).GetAwaiter().GetResult();
+    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
+        Task.Run(() => SetAsync(key, value, options)).GetAwaiter().GetResult();
 
     public void Remove(string key) => Task.Run(() => RemoveAsync(key)).GetAwaiter().GetResult();
 
@@ -59,8 +76,14 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
         return CacheEntry.Choose(siblings.Values, now);
     }
 
-    /// <summary>Replaces the values of a key by what <paramref name="change"/> makes of them, unless that is null.</summary>
-    private async Task WriteAsync(Key key, Func<IReadOnlyList<Blob>, CacheEntry?> change, CancellationToken cancellationToken)
+    /// <summary>
+    /// Replaces the values of a key by what <paramref name="change"/> makes of them, unless that is null.
+    /// </summary>
+    private async Task WriteAsync(
+        Key key,
+        Func<IReadOnlyList<Blob>, CacheEntry?> change,
+        CancellationToken cancellationToken
+    )
     {
         var turn = _turns[(uint)key.GetHashCode() % Turns];
         var hasTurn = await turn.WaitAsync(LongestWait, cancellationToken);
@@ -72,10 +95,17 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
                 {
                     var found = await keyspace.GetAsync(key, cancellationToken);
                     if (change(found.Values) is { } entry)
-                        await keyspace.PutAsync(key, entry.Encode(), found.Context, entry.TimeToLive(Now), cancellationToken);
+                        await keyspace.PutAsync(
+                            key,
+                            entry.Encode(),
+                            found.Context,
+                            entry.TimeToLive(Now),
+                            cancellationToken
+                        );
                     return;
                 }
-                catch (GrainDbException exception) when (exception.Code == Failure.TooManySiblings && attempts < MostAttempts)
+                catch (GrainDbException exception)
+                    when (exception.Code == Failure.TooManySiblings && attempts < MostAttempts)
                 {
                     await Task.Delay(RetryRules.Jitter(attempts), TimeProvider.System, cancellationToken);
                 }

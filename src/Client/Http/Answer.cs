@@ -31,7 +31,9 @@ internal sealed class Answer
     /// <summary>Null for a success.</summary>
     public Failure? Failure { get; private set; }
 
-    /// <summary>The version, from the ETag; empty if the answer has none. A proxy that compresses may have made the ETag weak.</summary>
+    /// <summary>
+    /// The version, from the ETag; empty if the answer has none. A proxy that compresses may have made the ETag weak.
+    /// </summary>
     public string Version => Header("ETag").AsSpan().TrimStart("W/").Trim('"').ToString();
 
     public string? Header(string name) => _headers is null ? null : Find(_headers, name);
@@ -55,6 +57,9 @@ internal sealed class Answer
         return JsonSerializer.Deserialize(Require().Body.Span, type)!;
     }
 
-    /// <summary>Returns a header as it came. Parsing it would cost time, and change how a stored media type is spelled.</summary>
-    private static string? Find(HttpHeaders headers, string name) => headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;
+    /// <summary>
+    /// Returns a header as it came. Parsing it would cost time, and change how a stored media type is spelled.
+    /// </summary>
+    private static string? Find(HttpHeaders headers, string name) =>
+        headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;
 }

@@ -3,8 +3,8 @@ using System.Net.Http.Headers;
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// A request that can be sent several times, to any endpoint: a write has an idempotency key or may take effect twice, and everything else changes
-/// nothing that lasts.
+/// A request that can be sent several times, to any endpoint: a write has an idempotency key or may take effect twice,
+/// and everything else changes nothing that lasts.
 /// </summary>
 internal sealed class Call
 {
@@ -44,8 +44,21 @@ internal sealed class Call
     public bool IsWrite { get; private init; }
 
     /// <summary>A request that changes nothing, or only the state of an open transaction.</summary>
-    public static Call Harmless(HttpMethod method, string path, ReadOnlyMemory<byte>? body = null, string? mediaType = null, Session? session = null, bool isInTransaction = false) =>
-        new(method, path) { Body = body, MediaType = mediaType, Session = session, IsInTransaction = isInTransaction };
+    public static Call Harmless(
+        HttpMethod method,
+        string path,
+        ReadOnlyMemory<byte>? body = null,
+        string? mediaType = null,
+        Session? session = null,
+        bool isInTransaction = false
+    ) =>
+        new(method, path)
+        {
+            Body = body,
+            MediaType = mediaType,
+            Session = session,
+            IsInTransaction = isInTransaction,
+        };
 
     /// <summary>A request that must take effect once.</summary>
     /// <param name="method">The method.</param>
@@ -56,20 +69,46 @@ internal sealed class Call
     /// <param name="session">Null for none.</param>
     /// <param name="isInTransaction">Whether it commits an interactive transaction.</param>
     public static Call Write(
-        HttpMethod method, string path, string? idempotencyKey = null, ReadOnlyMemory<byte>? body = null, string? mediaType = null, Session? session = null, bool isInTransaction = false) =>
-        new Call(method, path) { Body = body, MediaType = mediaType, Session = session, IsInTransaction = isInTransaction, IsWrite = true }
-            .With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
+        HttpMethod method,
+        string path,
+        string? idempotencyKey = null,
+        ReadOnlyMemory<byte>? body = null,
+        string? mediaType = null,
+        Session? session = null,
+        bool isInTransaction = false
+    ) =>
+        new Call(method, path)
+        {
+            Body = body,
+            MediaType = mediaType,
+            Session = session,
+            IsInTransaction = isInTransaction,
+            IsWrite = true,
+        }.With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
 
     /// <summary>
-    /// A write of an eventual keyspace. Done twice it can leave the value there twice. If it reaches one replica much later than the others, it can bring back a
-    /// value that was replaced or removed. With an idempotency key it would need one certain replica, and fail while that is down.
+    /// A write of an eventual keyspace. Done twice it can leave the value there twice. If it reaches one replica much
+    /// later than the others, it can bring back a value that was replaced or removed. With an idempotency key it would
+    /// need one certain replica, and fail while that is down.
     /// </summary>
-    public static Call WriteAgain(HttpMethod method, string path, ReadOnlyMemory<byte>? body = null, string? mediaType = null) =>
-        new(method, path) { Body = body, MediaType = mediaType, IsWrite = true };
+    public static Call WriteAgain(
+        HttpMethod method,
+        string path,
+        ReadOnlyMemory<byte>? body = null,
+        string? mediaType = null
+    ) =>
+        new(method, path)
+        {
+            Body = body,
+            MediaType = mediaType,
+            IsWrite = true,
+        };
 
-    public static string WithQuery(string path, string parameter) => parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
+    public static string WithQuery(string path, string parameter) =>
+        parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
 
-    public static string WithTimeToLive(string path, TimeSpan? ttl) => WithQuery(path, ttl is { } time ? $"ttl={Durations.Format(time)}" : "");
+    public static string WithTimeToLive(string path, TimeSpan? ttl) =>
+        WithQuery(path, ttl is { } time ? $"ttl={Durations.Format(time)}" : "");
 
     public Call Named(string operation, string? keyspace = null)
     {
@@ -77,15 +116,19 @@ internal sealed class Call
         return this;
     }
 
-    public Call At(EventualLevel? level) => With("GrainDb-Consistency", level switch
-    {
-        EventualLevel.One => "one",
-        EventualLevel.Quorum => "quorum",
-        EventualLevel.All => "all",
-        EventualLevel.Local => "local",
-        EventualLevel.Each => "each",
-        _ => null,
-    });
+    public Call At(EventualLevel? level) =>
+        With(
+            "GrainDb-Consistency",
+            level switch
+            {
+                EventualLevel.One => "one",
+                EventualLevel.Quorum => "quorum",
+                EventualLevel.All => "all",
+                EventualLevel.Local => "local",
+                EventualLevel.Each => "each",
+                _ => null,
+            }
+        );
 
     public Call With(string header, string? value)
     {
@@ -112,8 +155,8 @@ internal sealed class Call
     }
 
     /// <summary>
-    /// Adds a header that may come from a user. HttpClient checks it too strictly, since the database stores any media type, or not at all: a line break would then
-    /// begin another header.
+    /// Adds a header that may come from a user. HttpClient checks it too strictly, since the database stores any media
+    /// type, or not at all: a line break would then begin another header.
     /// </summary>
     private static void Add(HttpHeaders headers, string name, string value)
     {

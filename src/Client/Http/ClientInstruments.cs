@@ -3,7 +3,9 @@ using System.Diagnostics.Metrics;
 
 namespace GrainDb.Client.Http;
 
-/// <summary>Spans and metrics, named by OpenTelemetry's conventions for database clients. They contain no keys and no values.</summary>
+/// <summary>
+/// Spans and metrics, named by OpenTelemetry's conventions for database clients. They contain no keys and no values.
+/// </summary>
 internal static class ClientInstruments
 {
     private const string ErrorType = "error.type";
@@ -16,17 +18,32 @@ internal static class ClientInstruments
         "s",
         "Duration of an operation with all its attempts.",
         tags: null,
-        new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
+        new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] }
+    );
 
-    private static readonly Counter<long> Retries = Meter.CreateCounter<long>("graindb.client.retries", "{retry}", "Requests, transactions and watches that the client began again.");
+    private static readonly Counter<long> Retries = Meter.CreateCounter<long>(
+        "graindb.client.retries",
+        "{retry}",
+        "Requests, transactions and watches that the client began again."
+    );
 
     public static bool IsEnabled => Duration.Enabled || Source.HasListeners();
 
     /// <summary>Runs an operation in a span below the caller's, and records its duration.</summary>
-    public static async Task<T> ObserveAsync<T>(string operation, string? keyspace, Func<Task<T>> run, Func<T, Failure?> failureOf)
+    public static async Task<T> ObserveAsync<T>(
+        string operation,
+        string? keyspace,
+        Func<Task<T>> run,
+        Func<T, Failure?> failureOf
+    )
     {
         var tags = TagsOf(operation, keyspace);
-        using var activity = Source.StartActivity(keyspace is null ? operation : $"{operation} {keyspace}", ActivityKind.Client, default(ActivityContext), tags);
+        using var activity = Source.StartActivity(
+            keyspace is null ? operation : $"{operation} {keyspace}",
+            ActivityKind.Client,
+            default(ActivityContext),
+            tags
+        );
         var began = Stopwatch.GetTimestamp();
         string? error = null;
         try

@@ -2,7 +2,10 @@ using System.Net;
 
 namespace GrainDb.Client.Http;
 
-/// <summary>Measures the round trip to each endpoint, in the background and only while the client is in use. No request waits for it.</summary>
+/// <summary>
+/// Measures the round trip to each endpoint, in the background and only while the client is in use. No request waits
+/// for it.
+/// </summary>
 internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimeProvider time)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
@@ -19,7 +22,14 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
     public Task MeasureIfDueAsync()
     {
         var (now, dueAt) = (time.GetTimestamp(), Volatile.Read(ref _dueAt));
-        if (now < dueAt || Interlocked.CompareExchange(ref _dueAt, now + (long)(Interval.TotalSeconds * time.TimestampFrequency), dueAt) != dueAt)
+        if (
+            now < dueAt
+            || Interlocked.CompareExchange(
+                ref _dueAt,
+                now + (long)(Interval.TotalSeconds * time.TimestampFrequency),
+                dueAt
+            ) != dueAt
+        )
             return Task.CompletedTask;
         using (ExecutionContext.SuppressFlow()) // it is no part of the caller's trace
             return Task.Run(async () => endpoints.Rank(await Task.WhenAll(endpoints.Addresses.Select(MeasureAsync))));
@@ -35,7 +45,8 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
             {
                 var began = time.GetTimestamp();
                 using var response = await http.GetAsync(new Uri($"{address}/health/live"), late.Token);
-                if (response.StatusCode >= HttpStatusCode.InternalServerError) // a proxy without its node; a refusal shows the distance as well as a success
+                // A proxy without its node; a refusal shows the distance as well as a success.
+                if (response.StatusCode >= HttpStatusCode.InternalServerError)
                     return null;
                 var took = time.GetElapsedTime(began);
                 quickest = quickest < took ? quickest : took;
@@ -43,7 +54,8 @@ internal sealed class DistanceProbe(Endpoints endpoints, HttpClient http, TimePr
 
             return quickest;
         }
-        catch (Exception exception) when (exception is ObjectDisposedException || Transport.IsNoAnswer(exception, CancellationToken.None))
+        catch (Exception exception)
+            when (exception is ObjectDisposedException || Transport.IsNoAnswer(exception, CancellationToken.None))
         {
             return quickest;
         }

@@ -1,8 +1,8 @@
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// Chooses the endpoint of a request: the nearest one that works. One that failed rests, and then gets a single request as a trial, while all others continue to go
-/// elsewhere. If the trial succeeds, the client is back.
+/// Chooses the endpoint of a request: the nearest one that works. One that failed rests, and then gets a single request
+/// as a trial, while all others continue to go elsewhere. If the trial succeeds, the client is back.
 /// </summary>
 internal sealed class Endpoints
 {
@@ -25,7 +25,10 @@ internal sealed class Endpoints
         _time = time;
         _ranked = _endpoints = [.. addresses.Select(address => new Endpoint(Check(address)))];
         if (_endpoints.Length == 0)
-            throw new ArgumentException("There is no endpoint; name at least one, like http://localhost:8080.", nameof(addresses));
+            throw new ArgumentException(
+                "There is no endpoint; name at least one, like http://localhost:8080.",
+                nameof(addresses)
+            );
     }
 
     public int Count => _endpoints.Length;
@@ -34,12 +37,20 @@ internal sealed class Endpoints
 
     public IEnumerable<string> Addresses => _endpoints.Select(endpoint => endpoint.Address);
 
-    /// <summary>Prefers near endpoints from now on. Those that are about as near as the nearest keep the user's order.</summary>
+    /// <summary>
+    /// Prefers near endpoints from now on. Those that are about as near as the nearest keep the user's order.
+    /// </summary>
     /// <param name="roundTrips">For each of <see cref="Addresses"/>; null if it did not answer.</param>
     public void Rank(IReadOnlyList<TimeSpan?> roundTrips)
     {
         var near = (roundTrips.Min() * 1.5) + Noise;
-        Endpoint[] ranked = [.. _endpoints.Zip(roundTrips).OrderBy(pair => pair.Second <= near ? TimeSpan.Zero : pair.Second ?? TimeSpan.MaxValue).Select(pair => pair.First)];
+        Endpoint[] ranked =
+        [
+            .. _endpoints
+                .Zip(roundTrips)
+                .OrderBy(pair => pair.Second <= near ? TimeSpan.Zero : pair.Second ?? TimeSpan.MaxValue)
+                .Select(pair => pair.First),
+        ];
         lock (_lock)
             _ranked = ranked;
     }
@@ -60,7 +71,8 @@ internal sealed class Endpoints
                 }
             }
 
-            // All rest, as during an election: one is dead, and the others have answered 503. The dead one must not get every attempt.
+            // All rest, as during an election: one is dead, and the others have answered 503. The dead one must not get
+            // every attempt.
             return _ranked[_turn++ % _ranked.Length];
         }
     }
@@ -89,12 +101,18 @@ internal sealed class Endpoints
     }
 
     private static string Check(string address) =>
-        Uri.TryCreate(address, UriKind.Absolute, out var uri) && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps) && uri.Query.Length == 0
+        Uri.TryCreate(address, UriKind.Absolute, out var uri)
+        && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps)
+        && uri.Query.Length == 0
             ? uri.AbsoluteUri.TrimEnd('/')
-            : throw new ArgumentException($"'{WithoutSecret(address)}' is no endpoint; it must be like http://localhost:8080.", nameof(address));
+            : throw new ArgumentException(
+                $"'{WithoutSecret(address)}' is no endpoint; it must be like http://localhost:8080.",
+                nameof(address)
+            );
 
     /// <summary>A comma in the place of a semicolon makes <c>Key=…</c> an address.</summary>
-    private static string WithoutSecret(string? address) => address?.Split('=', 2) is [var name, _] ? $"{name}=…" : address ?? "";
+    private static string WithoutSecret(string? address) =>
+        address?.Split('=', 2) is [var name, _] ? $"{name}=…" : address ?? "";
 
     /// <param name="address">The address without a slash at its end.</param>
     internal sealed class Endpoint(string address)

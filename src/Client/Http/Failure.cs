@@ -25,29 +25,44 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     /// <summary>How long the server asks to wait; zero when it does not.</summary>
     public TimeSpan RetryAfter { get; init; }
 
-    /// <summary>Whether another endpoint may succeed now, because this one is dead, hangs, is not ready or has too much to do.</summary>
+    /// <summary>
+    /// Whether another endpoint may succeed now, because this one is dead, hangs, is not ready or has too much to do.
+    /// </summary>
     public bool IsOfEndpoint { get; init; }
 
     /// <summary>The endpoint could not be reached, so it got no request.</summary>
-    public static Failure Unreachable(string detail) => new(NoAnswer, Outcome.NotApplied, detail) { IsTemporary = true, IsOfEndpoint = true };
+    public static Failure Unreachable(string detail) =>
+        new(NoAnswer, Outcome.NotApplied, detail) { IsTemporary = true, IsOfEndpoint = true };
 
     /// <summary>The client refused the endpoint's certificate, so it sent no request.</summary>
     public static Failure Untrusted(string detail) => Unreachable(detail) with { Code = UntrustedCertificate };
 
     /// <summary>The connection broke, or the time was over, before the whole answer had come.</summary>
-    public static Failure Unanswered(string detail) => new(NoAnswer, Outcome.Unknown, detail) { IsTemporary = true, IsOfEndpoint = true };
+    public static Failure Unanswered(string detail) =>
+        new(NoAnswer, Outcome.Unknown, detail) { IsTemporary = true, IsOfEndpoint = true };
 
-    /// <summary>Reads the problem document of a server. An answer without one comes from something else, such as a proxy.</summary>
+    /// <summary>
+    /// Reads the problem document of a server. An answer without one comes from something else, such as a proxy.
+    /// </summary>
     public static Failure Read(HttpStatusCode status, TimeSpan retryAfter, string? mediaType, ReadOnlySpan<byte> body)
     {
         var isOfEndpoint = status is HttpStatusCode.TooManyRequests or >= HttpStatusCode.BadGateway;
         if (mediaType == "application/problem+json" && TryParse(body) is { Code: { } code } problem)
         {
-            return new(code, OutcomeOf(problem.Outcome), problem.Detail ?? code) { IsTemporary = problem.Retryable, RetryAfter = retryAfter, IsOfEndpoint = isOfEndpoint };
+            return new(code, OutcomeOf(problem.Outcome), problem.Detail ?? code)
+            {
+                IsTemporary = problem.Retryable,
+                RetryAfter = retryAfter,
+                IsOfEndpoint = isOfEndpoint,
+            };
         }
 
         var outcome = status < HttpStatusCode.InternalServerError ? Outcome.NotApplied : Outcome.Unknown;
-        return new($"http_{(int)status}", outcome, $"The answer had status {(int)status} and did not come from a GrainDb server.")
+        return new(
+            $"http_{(int)status}",
+            outcome,
+            $"The answer had status {(int)status} and did not come from a GrainDb server."
+        )
         {
             IsTemporary = isOfEndpoint,
             RetryAfter = retryAfter,
@@ -67,10 +82,11 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
         }
     }
 
-    private static Outcome OutcomeOf(string? name) => name switch
-    {
-        "notApplied" => Outcome.NotApplied,
-        "applied" => Outcome.Applied,
-        _ => Outcome.Unknown,
-    };
+    private static Outcome OutcomeOf(string? name) =>
+        name switch
+        {
+            "notApplied" => Outcome.NotApplied,
+            "applied" => Outcome.Applied,
+            _ => Outcome.Unknown,
+        };
 }

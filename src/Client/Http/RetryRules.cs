@@ -6,38 +6,48 @@ internal static class RetryRules
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>An endpoint that hangs gets at least this much time, so that a slow answer is not taken for none.</summary>
+    /// <summary>
+    /// An endpoint that hangs gets at least this much time, so that a slow answer is not taken for none.
+    /// </summary>
     private static readonly TimeSpan LeastAttempt = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Whether the same request may be sent again. After an unknown outcome a <see cref="Call.Write"/> still takes effect once, because of its idempotency key.
-    /// A <see cref="Call.WriteAgain"/> has none, and can take effect twice.
-    /// A transaction that met a conflict or has ended must run again as a whole, with other reads.
+    /// Whether the same request may be sent again. After an unknown outcome a <see cref="Call.Write"/> still takes
+    /// effect once, because of its idempotency key. A <see cref="Call.WriteAgain"/> has none, and can take effect
+    /// twice. A transaction that met a conflict or has ended must run again as a whole, with other reads.
     /// </summary>
-    public static bool MayRepeat(Failure failure, bool isInTransaction) => failure.Outcome switch
-    {
-        Outcome.Unknown => true,
-        Outcome.NotApplied => failure.IsTemporary && !(isInTransaction && IsOverForTransaction(failure)),
-        _ => false,
-    };
+    public static bool MayRepeat(Failure failure, bool isInTransaction) =>
+        failure.Outcome switch
+        {
+            Outcome.Unknown => true,
+            Outcome.NotApplied => failure.IsTemporary && !(isInTransaction && IsOverForTransaction(failure)),
+            _ => false,
+        };
 
     /// <summary>Whether a transaction certainly had no effect and can run again from its beginning.</summary>
     public static bool IsOverForTransaction(Failure failure) =>
         failure is { Outcome: Outcome.NotApplied, Code: Failure.TransactionConflict or Failure.TransactionExpired };
 
     /// <summary>
-    /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing about an earlier attempt, which may have
-    /// taken effect elsewhere. So the outcome stays unknown once it was, unless the database says that the transaction has ended.
+    /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing
+    /// about an earlier attempt, which may have taken effect elsewhere. So the outcome stays unknown once it was,
+    /// unless the database says that the transaction has ended.
     /// </summary>
     public static Failure Conclude(Failure last, Call call, bool isEarlierUnknown)
     {
         if (!call.IsWrite)
             return last with { Outcome = Outcome.NotApplied };
-        return isEarlierUnknown && !(call.IsInTransaction && IsOverForTransaction(last)) ? last with { Outcome = Outcome.Unknown } : last;
+        return isEarlierUnknown && !(call.IsInTransaction && IsOverForTransaction(last))
+            ? last with
+            {
+                Outcome = Outcome.Unknown,
+            }
+            : last;
     }
 
     /// <summary>
-    /// How long one attempt can take. While there are other endpoints it leaves them half of the time, because this one may hang.
+    /// How long one attempt can take. While there are other endpoints it leaves them half of the time, because this one
+    /// may hang.
     /// </summary>
     public static TimeSpan LimitAttempt(TimeSpan left, bool hasOthers)
     {
@@ -46,14 +56,16 @@ internal static class RetryRules
     }
 
     /// <summary>
-    /// How long to wait before the next attempt: not at all while another endpoint has not had its chance, else a random time that grows with each round, so that
-    /// many clients do not come back at once.
+    /// How long to wait before the next attempt: not at all while another endpoint has not had its chance, else a
+    /// random time that grows with each round, so that many clients do not come back at once.
     /// </summary>
     /// <param name="failure">Of the last attempt.</param>
     /// <param name="attempts">Number of attempts so far.</param>
     /// <param name="endpoints">Number of endpoints.</param>
     public static TimeSpan PauseAfter(Failure failure, int attempts, int endpoints) =>
-        failure.IsOfEndpoint && attempts % endpoints != 0 ? TimeSpan.Zero : failure.RetryAfter + Jitter((attempts - 1) / endpoints);
+        failure.IsOfEndpoint && attempts % endpoints != 0
+            ? TimeSpan.Zero
+            : failure.RetryAfter + Jitter((attempts - 1) / endpoints);
 
     /// <summary>A random time, longer with each round.</summary>
     /// <param name="round">From 0.</param>

@@ -18,37 +18,72 @@ internal static class ServerTrust
     {
         if (caFile is not null)
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+            var policy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+                DisableCertificateDownloads = true,
+            };
             policy.CustomTrustStore.AddRange(Read(caFile, setting));
             handler.SslOptions.CertificateChainPolicy = policy;
         }
 
         // The callback accepts exactly what .NET accepts without it. It only adds the reason.
         handler.SslOptions.RemoteCertificateValidationCallback ??= (_, certificate, chain, errors) =>
-            errors == SslPolicyErrors.None ? true : throw new UntrustedCertificateException(Explain(certificate as X509Certificate2, chain, errors, caFile, setting));
+            errors == SslPolicyErrors.None
+                ? true
+                : throw new UntrustedCertificateException(
+                    Explain(certificate as X509Certificate2, chain, errors, caFile, setting)
+                );
     }
 
-    private static string Explain(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? caFile, string setting)
+    private static string Explain(
+        X509Certificate2? certificate,
+        X509Chain? chain,
+        SslPolicyErrors errors,
+        string? caFile,
+        string setting
+    )
     {
         if (certificate is null || chain is null)
             return "It showed none.";
         var faults = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
-        if ((faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid)) != X509ChainStatusFlags.NoError)
+        if (
+            (
+                faults
+                & (
+                    X509ChainStatusFlags.UntrustedRoot
+                    | X509ChainStatusFlags.PartialChain
+                    | X509ChainStatusFlags.NotSignatureValid
+                )
+            ) != X509ChainStatusFlags.NoError
+        )
         {
-            return (caFile is null ? $"This machine does not know its issuer, {certificate.Issuer}." : $"No root authority in {caFile} vouches for its issuer, {certificate.Issuer}.")
-                + $" Name the PEM file of the right authority with {setting}. For a cluster's own authority, that is the ca.pem that graindb init wrote.";
+            return (
+                    caFile is null
+                        ? $"This machine does not know its issuer, {certificate.Issuer}."
+                        : $"No root authority in {caFile} vouches for its issuer, {certificate.Issuer}."
+                )
+                + $" Name the PEM file of the right authority with {setting}. "
+                + "For a cluster's own authority, that is the ca.pem that graindb init wrote.";
         }
 
         if (faults.HasFlag(X509ChainStatusFlags.NotTimeValid))
-            return "It, or its authority, has expired or is not valid yet. Check this machine's clock, or renew the certificate.";
+            return "It, or its authority, has expired or is not valid yet. "
+                + "Check this machine's clock, or renew the certificate.";
         return errors == SslPolicyErrors.RemoteCertificateNameMismatch
-            ? $"It is for {string.Join(", ", NamesOf(certificate))}. Use such a name in the endpoint, or give the server a certificate for this name."
+            ? $"It is for {string.Join(", ", NamesOf(certificate))}. "
+                + "Use such a name in the endpoint, or give the server a certificate for this name."
             : $"Its check failed with {faults}. Give the server another certificate.";
     }
 
-    private static IEnumerable<string> NamesOf(X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-        .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())))
-        .DefaultIfEmpty(certificate.Subject);
+    private static IEnumerable<string> NamesOf(X509Certificate2 certificate) =>
+        certificate
+            .Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names =>
+                names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))
+            )
+            .DefaultIfEmpty(certificate.Subject);
 
     private static X509Certificate2Collection Read(string file, string setting)
     {
@@ -62,13 +97,23 @@ internal static class ServerTrust
                 throw new IOException($"It has more than {MaxFileChars} characters.");
             authorities.ImportFromPem(text.AsSpan(0, length));
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or CryptographicException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or ArgumentException or CryptographicException
+            )
         {
-            throw new ArgumentException($"The file '{file}' of {setting} cannot be read: {exception.Message}", nameof(file), exception);
+            throw new ArgumentException(
+                $"The file '{file}' of {setting} cannot be read: {exception.Message}",
+                nameof(file),
+                exception
+            );
         }
 
         return authorities.Count > 0
             ? authorities
-            : throw new ArgumentException($"The file '{file}' of {setting} has no certificate. It must be PEM text, from BEGIN CERTIFICATE to END CERTIFICATE.", nameof(file));
+            : throw new ArgumentException(
+                $"The file '{file}' of {setting} has no certificate. "
+                    + "It must be PEM text, from BEGIN CERTIFICATE to END CERTIFICATE.",
+                nameof(file)
+            );
     }
 }

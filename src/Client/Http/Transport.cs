@@ -4,7 +4,10 @@ using GrainDb.Client.Watching;
 
 namespace GrainDb.Client.Http;
 
-/// <summary>Sends requests: to the nearest endpoint that works, and again after a failure, as far as <see cref="RetryRules"/> and the time limit allow.</summary>
+/// <summary>
+/// Sends requests: to the nearest endpoint that works, and again after a failure, as far as <see cref="RetryRules"/>
+/// and the time limit allow.
+/// </summary>
 internal sealed class Transport : IDisposable
 {
     /// <summary>An answer that says that the time is over has this long to arrive.</summary>
@@ -42,7 +45,12 @@ internal sealed class Transport : IDisposable
         ClientInstruments.IsEnabled ? ObserveAsync(call, cancellationToken) : RepeatAsync(call, cancellationToken);
 
     private Task<Answer> ObserveAsync(Call call, CancellationToken cancellationToken) =>
-        ClientInstruments.ObserveAsync(call.Operation, call.Keyspace, () => RepeatAsync(call, cancellationToken), answer => answer.Failure);
+        ClientInstruments.ObserveAsync(
+            call.Operation,
+            call.Keyspace,
+            () => RepeatAsync(call, cancellationToken),
+            answer => answer.Failure
+        );
 
     private async Task<Answer> RepeatAsync(Call call, CancellationToken cancellationToken)
     {
@@ -74,7 +82,10 @@ internal sealed class Transport : IDisposable
     {
         var endpoint = Choose();
         using var ending = new CancellationTokenSource(limit + Grace, _time);
-        using var link = cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), ending); // cheaper than a linked source
+        using var link = cancellationToken.UnsafeRegister(
+            static source => ((CancellationTokenSource)source!).Cancel(),
+            ending
+        ); // cheaper than a linked source
         try
         {
             using var request = call.ToRequest(endpoint.Address, limit);
@@ -105,7 +116,15 @@ internal sealed class Transport : IDisposable
             if (response.StatusCode == HttpStatusCode.OK)
             {
                 _endpoints.Succeeded(endpoint);
-                return (new EventStream(endpoint, response, await response.Content.ReadAsStreamAsync(cancellationToken), cancellationToken), null);
+                return (
+                    new EventStream(
+                        endpoint,
+                        response,
+                        await response.Content.ReadAsStreamAsync(cancellationToken),
+                        cancellationToken
+                    ),
+                    null
+                );
             }
 
             using (response)
@@ -117,7 +136,9 @@ internal sealed class Transport : IDisposable
         }
 
         answer = Note(endpoint, answer);
-        return RetryRules.MayRepeat(answer.Failure!, call.IsInTransaction) ? (null, answer.Failure) : throw new GrainDbException(answer.Failure!);
+        return RetryRules.MayRepeat(answer.Failure!, call.IsInTransaction)
+            ? (null, answer.Failure)
+            : throw new GrainDbException(answer.Failure!);
     }
 
     /// <summary>Notes that a stream ended. Its node stops or is gone, so another one should continue it.</summary>
@@ -129,9 +150,12 @@ internal sealed class Transport : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>Whether an exception means that the whole answer did not come. The caller's own cancellation is something else.</summary>
+    /// <summary>
+    /// Whether an exception means that the whole answer did not come. The caller's own cancellation is something else.
+    /// </summary>
     public static bool IsNoAnswer(Exception exception, CancellationToken cancellationToken) =>
-        exception is HttpRequestException or IOException or SocketException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
+        exception is HttpRequestException or IOException or SocketException
+        || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
     private Endpoints.Endpoint Choose()
     {
@@ -160,16 +184,29 @@ internal sealed class Transport : IDisposable
         if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.MultipleChoices)
             return new(response, body, failure: null);
         var retryAfter = response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero;
-        return new(response, body, Failure.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body));
+        return new(
+            response,
+            body,
+            Failure.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
+        );
     }
 
-    private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) => exception switch
-    {
-        HttpRequestException { InnerException: UntrustedCertificateException refused } => Failure.Untrusted($"The certificate of {endpoint} is not trusted. {refused.Message}"),
-        HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError } =>
-            Failure.Unreachable($"{endpoint} cannot be reached: {exception.Message}"),
-        OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable($"{endpoint} does not accept connections."),
-        OperationCanceledException => Failure.Unanswered($"{endpoint} did not answer in time."),
-        _ => Failure.Unanswered($"The connection to {endpoint} broke before the answer: {exception.Message}"),
-    };
+    private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) =>
+        exception switch
+        {
+            HttpRequestException { InnerException: UntrustedCertificateException refused } => Failure.Untrusted(
+                $"The certificate of {endpoint} is not trusted. {refused.Message}"
+            ),
+            HttpRequestException
+            {
+                HttpRequestError: HttpRequestError.ConnectionError
+                    or HttpRequestError.NameResolutionError
+                    or HttpRequestError.SecureConnectionError
+            } => Failure.Unreachable($"{endpoint} cannot be reached: {exception.Message}"),
+            OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable(
+                $"{endpoint} does not accept connections."
+            ),
+            OperationCanceledException => Failure.Unanswered($"{endpoint} did not answer in time."),
+            _ => Failure.Unanswered($"The connection to {endpoint} broke before the answer: {exception.Message}"),
+        };
 }

@@ -17,14 +17,22 @@ internal static class ChangeFeed
     /// <param name="cursor">Position after which the first change comes; null for now.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
     public static async IAsyncEnumerable<Change<T>> ReadAsync<T>(
-        Transport transport, Keyspace<T> keyspace, Key prefix, string? cursor, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Transport transport,
+        Keyspace<T> keyspace,
+        Key prefix,
+        string? cursor,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         var path = $"/v1/watch/{Uri.EscapeDataString(keyspace.Name)}?prefix64={prefix.ToBase64()}";
         var began = transport.Time.GetTimestamp();
         var wasConnected = false;
         for (var attempts = 1; ; attempts++)
         {
-            var (stream, failure) = await transport.OpenAsync(Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&from={Uri.EscapeDataString(cursor)}"), cancellationToken);
+            var (stream, failure) = await transport.OpenAsync(
+                Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&from={Uri.EscapeDataString(cursor)}"),
+                cancellationToken
+            );
             if (stream is null && !wasConnected && transport.Time.GetElapsedTime(began) >= transport.Timeout)
                 throw new GrainDbException(failure! with { Outcome = Outcome.NotApplied });
             if (stream is not null)
@@ -35,7 +43,8 @@ internal static class ChangeFeed
                     while (await stream.NextAsync() is { } next)
                     {
                         attempts = 0;
-                        cursor = next.Id; // also of progress: it can be far ahead of the last change, which may be forgotten one day
+                        // Also of progress: it can be far ahead of the last change, which may be forgotten one day.
+                        cursor = next.Id;
                         if (next.Name != Progress)
                             yield return ToChange(next, keyspace.Format);
                     }
@@ -46,7 +55,10 @@ internal static class ChangeFeed
             }
 
             ClientInstruments.CountRetry("watch", keyspace.Name, failure!);
-            await transport.PauseAsync(RetryRules.PauseAfter(failure!, attempts, transport.EndpointCount), cancellationToken);
+            await transport.PauseAsync(
+                RetryRules.PauseAfter(failure!, attempts, transport.EndpointCount),
+                cancellationToken
+            );
         }
     }
 
@@ -54,6 +66,14 @@ internal static class ChangeFeed
     {
         var row = JsonSerializer.Deserialize(change.Data, WireJson.Default.RowDocument)!;
         var (key, isDeleted) = (row.ReadKey(), change.Name == Delete);
-        return new(key, isDeleted, isDeleted ? default : row.ReadValue(key, format, change.Id), row.Version!, row.Prev, row.ExpiresAt, change.Id);
+        return new(
+            key,
+            isDeleted,
+            isDeleted ? default : row.ReadValue(key, format, change.Id),
+            row.Version!,
+            row.Prev,
+            row.ExpiresAt,
+            change.Id
+        );
     }
 }

@@ -5,7 +5,10 @@ namespace GrainDb.Client.Watching;
 /// <summary>An open stream of events.</summary>
 internal sealed class EventStream : IDisposable
 {
-    /// <summary>The server sends an event every five seconds, so after this time it is gone without having closed the connection.</summary>
+    /// <summary>
+    /// The server sends an event every five seconds, so after this time it is gone without having closed the
+    /// connection.
+    /// </summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(15);
 
     private readonly EventParser _parser = new();
@@ -14,7 +17,12 @@ internal sealed class EventStream : IDisposable
     private readonly CancellationTokenSource _silence;
     private readonly CancellationToken _cancellationToken;
 
-    public EventStream(Endpoints.Endpoint endpoint, HttpResponseMessage response, Stream body, CancellationToken cancellationToken)
+    public EventStream(
+        Endpoints.Endpoint endpoint,
+        HttpResponseMessage response,
+        Stream body,
+        CancellationToken cancellationToken
+    )
     {
         Endpoint = endpoint;
         _response = response;

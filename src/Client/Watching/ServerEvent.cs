@@ -7,8 +7,9 @@ namespace GrainDb.Client.Watching;
 internal sealed record ServerEvent(string Id, string Name, string Data);
 
 /// <summary>
-/// Puts server-sent events together from the lines of a stream (WHATWG HTML, 9.2). An event counts only with the empty line that ends it: a connection can break in
-/// the middle of one, and its cursor must not be used then, or the change would be lost.
+/// Puts server-sent events together from the lines of a stream (WHATWG HTML, 9.2). An event counts only with the empty
+/// line that ends it: a connection can break in the middle of one, and its cursor must not be used then, or the change
+/// would be lost.
 /// </summary>
 internal sealed class EventParser
 {

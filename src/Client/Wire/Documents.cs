@@ -28,12 +28,20 @@ internal sealed record DataTypeDocument(string Type, JsonElement Value, string C
 internal sealed record OpenTransaction(string Id, string ReadTimestamp);
 
 /// <summary>The answer to a transaction in one request.</summary>
-internal sealed record TransactDocument(bool Committed, string? CommitTimestamp, List<FailedCheck>? FailedChecks, List<RowDocument> Results);
+internal sealed record TransactDocument(
+    bool Committed,
+    string? CommitTimestamp,
+    List<FailedCheck>? FailedChecks,
+    List<RowDocument> Results
+);
 
 /// <summary>A check that did not hold.</summary>
 internal sealed record FailedCheck(int Index);
 
-/// <summary>A row of a scan or a history, a change, or a result of a transaction. All of them write keys and values in the same way.</summary>
+/// <summary>
+/// A row of a scan or a history, a change, or a result of a transaction. All of them write keys and values in the same
+/// way.
+/// </summary>
 internal sealed record RowDocument
 {
     public string? Key { get; init; }
@@ -64,7 +72,8 @@ internal sealed record RowDocument
     /// <summary>The key. A row with both forms has text that no path can contain.</summary>
     public Key ReadKey() => Key64 is null ? new Key(Key ?? "") : new Key(Base64Url.DecodeFromChars(Key64));
 
-    public Entry<T> ToEntry<T>(Key key, ValueFormat<T> format) => new(key, ReadValue(key, format), Version ?? "", ExpiresAt);
+    public Entry<T> ToEntry<T>(Key key, ValueFormat<T> format) =>
+        new(key, ReadValue(key, format), Version ?? "", ExpiresAt);
 
     /// <exception cref="ValueFormatException">It has another type.</exception>
     public T ReadValue<T>(Key key, ValueFormat<T> format, string? cursor = null)
@@ -85,7 +94,9 @@ internal sealed record RowDocument
     {
         if (Value64 is not null)
             return Base64Url.DecodeFromChars(Value64);
-        return Json.ValueKind == JsonValueKind.Undefined ? Encoding.UTF8.GetBytes(Value.GetString()!) : JsonMarshal.GetRawUtf8Value(Json).ToArray();
+        return Json.ValueKind == JsonValueKind.Undefined
+            ? Encoding.UTF8.GetBytes(Value.GetString()!)
+            : JsonMarshal.GetRawUtf8Value(Json).ToArray();
     }
 }
 

@@ -7,12 +7,16 @@ namespace GrainDb.Client.Wire;
 internal static class KeyspaceRequest
 {
     /// <param name="policy">The conflict policy of an eventual keyspace; null for a strong one.</param>
-    /// <param name="regions">Its regions. The first one is the home of a strong keyspace, and the others have readers.</param>
+    /// <param name="regions">
+    /// Its regions. The first one is the home of a strong keyspace, and the others have readers.
+    /// </param>
     public static byte[] Write(string? policy, IReadOnlyList<string> regions)
     {
         JsonObject body = policy is null ? [] : new() { ["family"] = "eventual", ["conflict"] = policy };
         if (regions.Count > 0)
-            body["regions"] = policy is null ? new JsonObject { ["home"] = regions[0], ["readers"] = List(regions.Skip(1)) } : List(regions);
+            body["regions"] = policy is null
+                ? new JsonObject { ["home"] = regions[0], ["readers"] = List(regions.Skip(1)) }
+                : List(regions);
         return Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 

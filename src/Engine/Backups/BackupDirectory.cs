@@ -3,8 +3,8 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// The backups in one directory. Callers give names, never paths, and a name reaches only the file <c>NAME.backup</c> here. A file gets this name when it is
-/// whole and durable. Blocks.
+/// The backups in one directory. Callers give names, never paths, and a name reaches only the file <c>NAME.backup</c>
+/// here. A file gets this name when it is whole and durable. Blocks.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="path">The directory. The first backup creates it.</param>
@@ -18,12 +18,19 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
 
     /// <summary>Whether a backup may have this name.</summary>
     public static bool IsName(string name) =>
-        name is { Length: > 0 and <= MaxNameLength } && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+        name is { Length: > 0 and <= MaxNameLength }
+        && char.IsAsciiLetterOrDigit(name[0])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
     /// <summary>The names of the files that are named like backups.</summary>
-    public IEnumerable<string> Names() => files.DirectoryExists(path)
-        ? files.ListFiles(path).Where(file => file.EndsWith(Extension, StringComparison.Ordinal)).Select(file => file[..^Extension.Length]).Where(IsName)
-        : [];
+    public IEnumerable<string> Names() =>
+        files.DirectoryExists(path)
+            ? files
+                .ListFiles(path)
+                .Where(file => file.EndsWith(Extension, StringComparison.Ordinal))
+                .Select(file => file[..^Extension.Length])
+                .Where(IsName)
+            : [];
 
     /// <summary>Whether the name is taken.</summary>
     public bool Contains(string name) => files.FileExists(PathOf(name));
@@ -42,10 +49,14 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
             if (!IsName(link.Name))
                 throw later.Damaged("the backup that it continues has an invalid name");
             if (!Contains(link.Name))
-                throw new InvalidDataException($"{later.FileName} continues {link.Name}{Extension}, which is missing in its directory");
+                throw new InvalidDataException(
+                    $"{later.FileName} continues {link.Name}{Extension}, which is missing in its directory"
+                );
             var earlier = Open(link.Name);
             if (earlier.Manifest.Id != link.Id || earlier.Manifest.Timestamp >= later.Manifest.Timestamp)
-                throw new InvalidDataException($"{later.FileName} continues {earlier.FileName}, but another backup has that name now");
+                throw new InvalidDataException(
+                    $"{later.FileName} continues {earlier.FileName}, but another backup has that name now"
+                );
             chain.Add(earlier);
         }
 
@@ -78,5 +89,8 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
 
     private string TemporaryPathOf(Guid id) => Path.Combine(path, $"{id:N}.partial");
 
-    private string PathOf(string name) => IsName(name) ? Path.Combine(path, name + Extension) : throw new ArgumentException("This is no name of a backup.", nameof(name));
+    private string PathOf(string name) =>
+        IsName(name)
+            ? Path.Combine(path, name + Extension)
+            : throw new ArgumentException("This is no name of a backup.", nameof(name));
 }

@@ -4,7 +4,10 @@ using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Backups;
 
-/// <summary>Reads one backup. It keeps no file open. Damage is an <see cref="InvalidDataException"/> that names the file, and nothing of its content. Blocks.</summary>
+/// <summary>
+/// Reads one backup. It keeps no file open. Damage is an <see cref="InvalidDataException"/> that names the file, and
+/// nothing of its content. Blocks.
+/// </summary>
 public sealed class BackupFile
 {
     private readonly IWalFileSystem _files;
@@ -28,13 +31,15 @@ public sealed class BackupFile
     /// <summary>Reads the blocks of all parts. Reading them to the end verifies the file.</summary>
     public IEnumerable<byte[]> ReadBlocks() => Manifest.Parts.SelectMany(ReadBlocks);
 
-    /// <summary>Reads the blocks of a part. Each is checked before it is returned, and all together after the last one.</summary>
+    /// <summary>
+    /// Reads the blocks of a part. Each is checked before it is returned, and all together after the last one.
+    /// </summary>
     public IEnumerable<byte[]> ReadBlocks(BackupPart part)
     {
         using var file = _files.OpenRead(_path);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var end = part.Blocks.Offset + part.Blocks.Length;
-        for (var at = part.Blocks.Offset; at < end;)
+        for (var at = part.Blocks.Offset; at < end; )
         {
             var header = Read(file, at, BackupFormat.BlockHeaderBytes);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
@@ -60,9 +65,13 @@ public sealed class BackupFile
         var trailerAt = file.Length - BackupFormat.TrailerBytes;
         var trailer = trailerAt < BackupFormat.Header.Length ? [] : Read(file, trailerAt, BackupFormat.TrailerBytes);
         if (!trailer.AsSpan().EndsWith(BackupFormat.End))
-            throw new InvalidDataException($"{FileName} is cut short, damaged at its end, or no backup: it lacks the end mark");
+            throw new InvalidDataException(
+                $"{FileName} is cut short, damaged at its end, or no backup: it lacks the end mark"
+            );
         if (!Read(file, 0, BackupFormat.Header.Length).AsSpan().SequenceEqual(BackupFormat.Header))
-            throw new InvalidDataException($"{FileName} is damaged at its beginning, or a newer version of the program wrote it");
+            throw new InvalidDataException(
+                $"{FileName} is damaged at its beginning, or a newer version of the program wrote it"
+            );
         var length = BinaryPrimitives.ReadUInt32LittleEndian(trailer);
         if (length > Math.Min(trailerAt, BackupFormat.MaxBlockBytes))
             throw Damaged("its manifest has a wrong length");
@@ -74,20 +83,30 @@ public sealed class BackupFile
         long end = BackupFormat.Header.Length;
         foreach (var part in manifest.Parts)
         {
-            if (part.Blocks.Offset != end || part.Blocks.Length < 0 || part.HistoryFrom > manifest.Timestamp || !AreBounds(part.Starts))
+            if (
+                part.Blocks.Offset != end
+                || part.Blocks.Length < 0
+                || part.HistoryFrom > manifest.Timestamp
+                || !AreBounds(part.Starts)
+            )
                 throw Damaged("its manifest contradicts itself");
             end += part.Blocks.Length;
         }
 
-        return end == trailerAt - length ? manifest : throw Damaged($"its blocks end at byte {trailerAt - length}, and its manifest says {end}");
+        return end == trailerAt - length
+            ? manifest
+            : throw Damaged($"its blocks end at byte {trailerAt - length}, and its manifest says {end}");
     }
 
     private static bool AreBounds(IReadOnlyList<byte[]> starts) =>
-        starts is [[], ..] && starts.Zip(starts.Skip(1)).All(pair => pair.First.AsSpan().SequenceCompareTo(pair.Second) < 0);
+        starts is [[], ..]
+        && starts.Zip(starts.Skip(1)).All(pair => pair.First.AsSpan().SequenceCompareTo(pair.Second) < 0);
 
     private byte[] Read(IWalFile file, long offset, int length)
     {
         var bytes = new byte[length];
-        return file.Read(offset, bytes) == length ? bytes : throw new InvalidDataException($"{FileName} is cut short before byte {offset + length}");
+        return file.Read(offset, bytes) == length
+            ? bytes
+            : throw new InvalidDataException($"{FileName} is cut short before byte {offset + length}");
     }
 }

@@ -10,7 +10,14 @@ namespace GrainDb.Engine.Backups;
 /// <param name="NextRangeId">Above the ids of all ranges of that database.</param>
 /// <param name="Since">The backup that it continues; null for a full one.</param>
 /// <param name="Parts">One for each keyspace, in the order of the file.</param>
-public sealed record BackupManifest(Guid Id, Guid Database, Timestamp Timestamp, long NextRangeId, BackupLink? Since, IReadOnlyList<BackupPart> Parts);
+public sealed record BackupManifest(
+    Guid Id,
+    Guid Database,
+    Timestamp Timestamp,
+    long NextRangeId,
+    BackupLink? Since,
+    IReadOnlyList<BackupPart> Parts
+);
 
 /// <summary>Names an earlier backup in the same directory.</summary>
 /// <param name="Name">Its name.</param>
@@ -22,9 +29,18 @@ public sealed record BackupLink(string Name, Guid Id);
 /// <param name="Incarnation">The id of its first range, which tells it from other keyspaces that had its name.</param>
 /// <param name="Starts">The first routing key of each range.</param>
 /// <param name="IsIncremental">Whether it has only the versions above the timestamp of the previous backup.</param>
-/// <param name="HistoryFrom">The earliest moment that it can restore, together with the parts that it continues.</param>
+/// <param name="HistoryFrom">
+/// The earliest moment that it can restore, together with the parts that it continues.
+/// </param>
 /// <param name="Blocks">Where its versions are.</param>
-public sealed record BackupPart(KeyspaceDescriptor Keyspace, long Incarnation, IReadOnlyList<byte[]> Starts, bool IsIncremental, Timestamp HistoryFrom, BackupExtent Blocks);
+public sealed record BackupPart(
+    KeyspaceDescriptor Keyspace,
+    long Incarnation,
+    IReadOnlyList<byte[]> Starts,
+    bool IsIncremental,
+    Timestamp HistoryFrom,
+    BackupExtent Blocks
+);
 
 /// <summary>Consecutive blocks of a file.</summary>
 /// <param name="Offset">Position of the first one.</param>

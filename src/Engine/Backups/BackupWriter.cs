@@ -4,7 +4,9 @@ using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Backups;
 
-/// <summary>Writes a backup into a file, part by part. The file is no backup before <see cref="Finish"/>. Blocks.</summary>
+/// <summary>
+/// Writes a backup into a file, part by part. The file is no backup before <see cref="Finish"/>. Blocks.
+/// </summary>
 public sealed class BackupWriter : IDisposable
 {
     /// <summary>One sync of everything at the end would stall the logs on the same disk.</summary>

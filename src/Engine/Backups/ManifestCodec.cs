@@ -7,19 +7,41 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Backups;
 
-/// <summary>A manifest as JSON. It has records of its own, because the serializer would load Orleans for the attributes of those that travel between nodes.</summary>
+/// <summary>
+/// A manifest as JSON. It has records of its own, because the serializer would load Orleans for the attributes of those
+/// that travel between nodes.
+/// </summary>
 internal static partial class ManifestCodec
 {
-    public static byte[] Encode(BackupManifest manifest) => JsonSerializer.SerializeToUtf8Bytes(
-        new Manifest(manifest.Id, manifest.Database, manifest.Timestamp.ToString(), manifest.NextRangeId, manifest.Since, [.. manifest.Parts.Select(Encode)]), Json.Default.Manifest);
+    public static byte[] Encode(BackupManifest manifest) =>
+        JsonSerializer.SerializeToUtf8Bytes(
+            new Manifest(
+                manifest.Id,
+                manifest.Database,
+                manifest.Timestamp.ToString(),
+                manifest.NextRangeId,
+                manifest.Since,
+                [.. manifest.Parts.Select(Encode)]
+            ),
+            Json.Default.Manifest
+        );
 
     /// <returns>Null if the bytes are no manifest.</returns>
     public static BackupManifest? Decode(byte[] json)
     {
         try
         {
-            return JsonSerializer.Deserialize(json, Json.Default.Manifest) is { } manifest && manifest.Parts.All(part => part is not null)
-                ? new(manifest.Id, manifest.Database, Parse(manifest.Timestamp), manifest.NextRangeId, manifest.Since, [.. manifest.Parts.Select(Decode)])
+            return
+                JsonSerializer.Deserialize(json, Json.Default.Manifest) is { } manifest
+                && manifest.Parts.All(part => part is not null)
+                ? new(
+                    manifest.Id,
+                    manifest.Database,
+                    Parse(manifest.Timestamp),
+                    manifest.NextRangeId,
+                    manifest.Since,
+                    [.. manifest.Parts.Select(Decode)]
+                )
                 : null;
         }
         catch (JsonException)
@@ -28,72 +50,159 @@ internal static partial class ManifestCodec
         }
     }
 
-    private static Part Encode(BackupPart part) => new(Encode(part.Keyspace), part.Incarnation, part.Starts, part.IsIncremental, part.HistoryFrom.ToString(), part.Blocks);
+    private static Part Encode(BackupPart part) =>
+        new(
+            Encode(part.Keyspace),
+            part.Incarnation,
+            part.Starts,
+            part.IsIncremental,
+            part.HistoryFrom.ToString(),
+            part.Blocks
+        );
 
-    private static BackupPart Decode(Part part) => new(Decode(part.Keyspace), part.Incarnation, part.Starts, part.IsIncremental, Parse(part.HistoryFrom), part.Blocks);
+    private static BackupPart Decode(Part part) =>
+        new(
+            Decode(part.Keyspace),
+            part.Incarnation,
+            part.Starts,
+            part.IsIncremental,
+            Parse(part.HistoryFrom),
+            part.Blocks
+        );
 
-    private static Keyspace Encode(KeyspaceDescriptor keyspace) => new(
-        keyspace.Name, keyspace.Family, keyspace.Partitioning, keyspace.Partitions, keyspace.SplitKeys, keyspace.ReplicationFactor, keyspace.HasDefaultReplicationFactor,
-        keyspace.Retention, keyspace.Conflict, keyspace.Sloppy, keyspace.DefaultIsolation, keyspace.CreatedAt.ToString(), keyspace.RestoredTo.ToString())
-    {
-        Regions = keyspace.Regions is { } regions ? Encode(regions) : null,
-    };
+    private static Keyspace Encode(KeyspaceDescriptor keyspace) =>
+        new(
+            keyspace.Name,
+            keyspace.Family,
+            keyspace.Partitioning,
+            keyspace.Partitions,
+            keyspace.SplitKeys,
+            keyspace.ReplicationFactor,
+            keyspace.HasDefaultReplicationFactor,
+            keyspace.Retention,
+            keyspace.Conflict,
+            keyspace.Sloppy,
+            keyspace.DefaultIsolation,
+            keyspace.CreatedAt.ToString(),
+            keyspace.RestoredTo.ToString()
+        )
+        {
+            Regions = keyspace.Regions is { } regions ? Encode(regions) : null,
+        };
 
-    private static Regions Encode(KeyspaceRegions regions) => new(
-        regions.Home, regions.Survive, regions.Readers, [.. regions.Rules.Select(rule => new Rule(rule.Prefix, rule.Home, rule.Survive, rule.Readers))], regions.Copies, regions.IsPinned);
+    private static Regions Encode(KeyspaceRegions regions) =>
+        new(
+            regions.Home,
+            regions.Survive,
+            regions.Readers,
+            [.. regions.Rules.Select(rule => new Rule(rule.Prefix, rule.Home, rule.Survive, rule.Readers))],
+            regions.Copies,
+            regions.IsPinned
+        );
 
-    private static KeyspaceDescriptor Decode(Keyspace keyspace) => new()
-    {
-        Name = keyspace.Name,
-        Family = keyspace.Family,
-        Partitioning = keyspace.Partitioning,
-        Partitions = keyspace.Partitions,
-        SplitKeys = keyspace.SplitKeys,
-        ReplicationFactor = keyspace.ReplicationFactor,
-        HasDefaultReplicationFactor = keyspace.HasDefaultReplicationFactor,
-        Retention = keyspace.Retention,
-        Conflict = keyspace.Conflict,
-        Sloppy = keyspace.Sloppy,
-        DefaultIsolation = keyspace.DefaultIsolation,
-        CreatedAt = Parse(keyspace.CreatedAt),
-        RestoredTo = Parse(keyspace.RestoredTo),
-        Regions = keyspace.Regions is { } regions ? Decode(regions) : null,
-    };
+    private static KeyspaceDescriptor Decode(Keyspace keyspace) =>
+        new()
+        {
+            Name = keyspace.Name,
+            Family = keyspace.Family,
+            Partitioning = keyspace.Partitioning,
+            Partitions = keyspace.Partitions,
+            SplitKeys = keyspace.SplitKeys,
+            ReplicationFactor = keyspace.ReplicationFactor,
+            HasDefaultReplicationFactor = keyspace.HasDefaultReplicationFactor,
+            Retention = keyspace.Retention,
+            Conflict = keyspace.Conflict,
+            Sloppy = keyspace.Sloppy,
+            DefaultIsolation = keyspace.DefaultIsolation,
+            CreatedAt = Parse(keyspace.CreatedAt),
+            RestoredTo = Parse(keyspace.RestoredTo),
+            Regions = keyspace.Regions is { } regions ? Decode(regions) : null,
+        };
 
-    private static KeyspaceRegions Decode(Regions regions) => new()
-    {
-        Home = regions.Home,
-        Survive = regions.Survive,
-        Readers = WithoutNull(regions.Readers),
-        Rules = [.. WithoutNull(regions.Rules).Select(rule => new HomeRule(rule.Prefix, rule.Home) { Survive = rule.Survive, Readers = WithoutNull(rule.Readers) })],
-        Copies = WithoutNull(regions.Copies),
-        IsPinned = regions.IsPinned,
-    };
+    private static KeyspaceRegions Decode(Regions regions) =>
+        new()
+        {
+            Home = regions.Home,
+            Survive = regions.Survive,
+            Readers = WithoutNull(regions.Readers),
+            Rules =
+            [
+                .. WithoutNull(regions.Rules)
+                    .Select(rule => new HomeRule(rule.Prefix, rule.Home)
+                    {
+                        Survive = rule.Survive,
+                        Readers = WithoutNull(rule.Readers),
+                    }),
+            ],
+            Copies = WithoutNull(regions.Copies),
+            IsPinned = regions.IsPinned,
+        };
 
-    private static IReadOnlyList<T> WithoutNull<T>(IReadOnlyList<T> items) => items.All(item => item is not null) ? items : throw new JsonException("null in a list");
+    private static IReadOnlyList<T> WithoutNull<T>(IReadOnlyList<T> items) =>
+        items.All(item => item is not null) ? items : throw new JsonException("null in a list");
 
-    private static Timestamp Parse(string text) => Timestamp.TryParse(text, out var timestamp) && timestamp.Milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-        ? timestamp
-        : throw new JsonException("invalid timestamp");
+    private static Timestamp Parse(string text) =>
+        Timestamp.TryParse(text, out var timestamp)
+        && timestamp.Milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? timestamp
+            : throw new JsonException("invalid timestamp");
 
-    private sealed record Manifest(Guid Id, Guid Database, string Timestamp, long NextRangeId, BackupLink? Since, Part[] Parts);
+    private sealed record Manifest(
+        Guid Id,
+        Guid Database,
+        string Timestamp,
+        long NextRangeId,
+        BackupLink? Since,
+        Part[] Parts
+    );
 
-    private sealed record Part(Keyspace Keyspace, long Incarnation, IReadOnlyList<byte[]> Starts, bool IsIncremental, string HistoryFrom, BackupExtent Blocks);
+    private sealed record Part(
+        Keyspace Keyspace,
+        long Incarnation,
+        IReadOnlyList<byte[]> Starts,
+        bool IsIncremental,
+        string HistoryFrom,
+        BackupExtent Blocks
+    );
 
     private sealed record Keyspace(
-        string Name, KeyspaceFamily Family, KeyspacePartitioning Partitioning, int Partitions, IReadOnlyList<byte[]> SplitKeys, int ReplicationFactor, bool HasDefaultReplicationFactor,
-        TimeSpan Retention, ConflictPolicy Conflict, bool Sloppy, IsolationLevel DefaultIsolation, string CreatedAt, string RestoredTo)
+        string Name,
+        KeyspaceFamily Family,
+        KeyspacePartitioning Partitioning,
+        int Partitions,
+        IReadOnlyList<byte[]> SplitKeys,
+        int ReplicationFactor,
+        bool HasDefaultReplicationFactor,
+        TimeSpan Retention,
+        ConflictPolicy Conflict,
+        bool Sloppy,
+        IsolationLevel DefaultIsolation,
+        string CreatedAt,
+        string RestoredTo
+    )
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public Regions? Regions { get; init; }
     }
 
-    private sealed record Regions(string? Home, Survival Survive, IReadOnlyList<string> Readers, IReadOnlyList<Rule> Rules, IReadOnlyList<string> Copies, bool IsPinned);
+    private sealed record Regions(
+        string? Home,
+        Survival Survive,
+        IReadOnlyList<string> Readers,
+        IReadOnlyList<Rule> Rules,
+        IReadOnlyList<string> Copies,
+        bool IsPinned
+    );
 
     private sealed record Rule(string Prefix, string Home, Survival Survive, IReadOnlyList<string> Readers);
 
-    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-        RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
+    [JsonSourceGenerationOptions(
+        GenerationMode = JsonSourceGenerationMode.Metadata,
+        PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+        UseStringEnumConverter = true,
+        RespectRequiredConstructorParameters = true,
+        RespectNullableAnnotations = true
+    )]
     [JsonSerializable(typeof(Manifest))]
     private sealed partial class Json : JsonSerializerContext;
 }

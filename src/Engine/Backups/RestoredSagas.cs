@@ -8,8 +8,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// Turns a snapshot of <c>system.sagas</c> into its rows at an earlier moment. That keyspace keeps hardly any history, and needs none: only the index of live
-/// sagas ever changes, and their logs determine it. Each live saga also gets a row that pauses it, because its services may have gone on since.
+/// Turns a snapshot of <c>system.sagas</c> into its rows at an earlier moment. That keyspace keeps hardly any history,
+/// and needs none: only the index of live sagas ever changes, and their logs determine it. Each live saga also gets a
+/// row that pauses it, because its services may have gone on since.
 /// </summary>
 /// <param name="at">The moment.</param>
 /// <param name="now">The version of the added rows.</param>
@@ -22,7 +23,9 @@ public sealed class RestoredSagas(Timestamp at, Timestamp now)
     // The log that is being read.
     private readonly List<SagaEvent> _log = [];
 
-    /// <summary>Notes the definitions among rows. All rows must pass here first, because most logs sort before the definitions.</summary>
+    /// <summary>
+    /// Notes the definitions among rows. All rows must pass here first, because most logs sort before the definitions.
+    /// </summary>
     public void NoteDefinitions(IEnumerable<MvccRow> rows)
     {
         ArgumentNullException.ThrowIfNull(rows);
@@ -31,7 +34,10 @@ public sealed class RestoredSagas(Timestamp at, Timestamp now)
             if (Segments(row) is not ["definition", var name, var digits])
                 continue;
             var version = int.Parse(digits, CultureInfo.InvariantCulture);
-            if (SagaDefinitionJson.Read(name, version, StoredValue.Read(row.Version.Value).Value.Span, out _) is { } definition)
+            if (
+                SagaDefinitionJson.Read(name, version, StoredValue.Read(row.Version.Value).Value.Span, out _) is
+                { } definition
+            )
                 _definitions[(name, version)] = definition;
         }
     }
@@ -67,20 +73,34 @@ public sealed class RestoredSagas(Timestamp at, Timestamp now)
     private List<MvccRow> EndLog()
     {
         var added = new List<MvccRow>();
-        if (_log is [SagaEvent.Started started, ..] && _log[^1] is not (SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close }))
+        if (
+            _log is [SagaEvent.Started started, ..]
+            && _log[^1] is not (SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close })
+        )
         {
             var definition = _definitions.GetValueOrDefault((started.Definition, started.Version))
-                ?? throw new InvalidDataException($"saga {started.Id} has a definition that this version of the program cannot read");
+                ?? throw new InvalidDataException(
+                    $"saga {started.Id} has a definition that this version of the program cannot read"
+                );
             var state = SagaState.Of(definition, _log);
             if (!state.IsPaused)
             {
-                var pause = new SagaEvent.Operator(now.ToTime(), SagaOperatorAction.Pause, null, "restore", "restored from a backup; check its services, then resume it", default);
+                var pause = new SagaEvent.Operator(
+                    now.ToTime(),
+                    SagaOperatorAction.Pause,
+                    null,
+                    "restore",
+                    "restored from a backup; check its services, then resume it",
+                    default
+                );
                 added.Add(Row(SagaKeys.Row(state.Id, _log.Count), SagaJson.Encode(pause)));
                 state = state.Apply(pause);
             }
 
             // Not due, so the supervisor leaves it alone, also after its deadline.
-            added.Add(Row(SagaKeys.Index(state.Id, hasEnded: false), (SagaIndexRow.Of(state) with { Due = null }).Encode()));
+            added.Add(
+                Row(SagaKeys.Index(state.Id, hasEnded: false), (SagaIndexRow.Of(state) with { Due = null }).Encode())
+            );
         }
 
         _log.Clear();

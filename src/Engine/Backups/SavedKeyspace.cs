@@ -16,14 +16,22 @@ public sealed class SavedKeyspace
         {
             var file = chain.ElementAtOrDefault(_parts.Count);
             var earlier = file?.Manifest.Parts.FirstOrDefault(other => other.Incarnation == part.Incarnation);
-            _parts.Add((file!, earlier ?? throw _parts[^1].File.Damaged("it continues a keyspace that the previous backup lacks")));
+            _parts.Add(
+                (
+                    file!,
+                    earlier ?? throw _parts[^1].File.Damaged("it continues a keyspace that the previous backup lacks")
+                )
+            );
         }
     }
 
     /// <summary>The newest part.</summary>
     public BackupPart Part => _parts[0].Part;
 
-    /// <summary>Returns the keyspaces of the first backup that was taken at or after a moment. Later backups have no more history of that moment, and may have less.</summary>
+    /// <summary>
+    /// Returns the keyspaces of the first backup that was taken at or after a moment. Later backups have no more
+    /// history of that moment, and may have less.
+    /// </summary>
     /// <param name="chain">The backups, the newest first.</param>
     /// <param name="at">Not after the newest one.</param>
     public static IReadOnlyList<SavedKeyspace> At(IReadOnlyList<BackupFile> chain, Timestamp at)
@@ -35,19 +43,35 @@ public sealed class SavedKeyspace
     /// <summary>Reads all versions, block by block. Within one part they are ordered by range.</summary>
     /// <exception cref="InvalidDataException">A file is damaged.</exception>
     public IEnumerable<IReadOnlyList<MvccRow>> ReadBlocks() =>
-        Enumerable.Reverse(_parts).SelectMany(saved => saved.File.ReadBlocks(saved.Part)).Select(block => VersionBlock.Decode(block));
+        Enumerable
+            .Reverse(_parts)
+            .SelectMany(saved => saved.File.ReadBlocks(saved.Part))
+            .Select(block => VersionBlock.Decode(block));
 
-    /// <summary>Reads each key's value at <paramref name="floor"/>, and its later versions up to <paramref name="at"/>. For strong keyspaces. A block may be empty.</summary>
+    /// <summary>
+    /// Reads each key's value at <paramref name="floor"/>, and its later versions up to <paramref name="at"/>. For
+    /// strong keyspaces. A block may be empty.
+    /// </summary>
     /// <exception cref="InvalidDataException">A file is damaged.</exception>
     public IEnumerable<IReadOnlyList<MvccRow>> ReadBetween(Timestamp floor, Timestamp at)
     {
-        // Parts and versions come newest first, so a key's first version at or below the floor hides all others. The full part comes last: its keys need no entry.
+        // Parts and versions come newest first, so a key's first version at or below the floor hides all others. The
+        // full part comes last: its keys need no entry.
         var settled = new HashSet<ReadOnlyMemory<byte>>(KeyComparer.Instance);
         ReadOnlyMemory<byte> last = default;
         foreach (var (file, part) in _parts)
         {
             foreach (var block in file.ReadBlocks(part))
-                yield return [.. VersionBlock.Decode(block).Where(row => row.Version.Timestamp > floor ? row.Version.Timestamp <= at : Settles(row.Key, part) && row.Version.IsLiveAt(floor))];
+                yield return
+                [
+                    .. VersionBlock
+                        .Decode(block)
+                        .Where(row =>
+                            row.Version.Timestamp > floor
+                                ? row.Version.Timestamp <= at
+                                : Settles(row.Key, part) && row.Version.IsLiveAt(floor)
+                        ),
+                ];
         }
 
         bool Settles(ReadOnlyMemory<byte> key, BackupPart part)

@@ -4,9 +4,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Changes;
 
 /// <summary>
-/// Merges the changes of several sources, which are ranges of one keyspace, into the one order of a feed: by version, then by routing key. A change is
-/// delivered once every source is resolved up to its version. So the writes of one transaction come together, whichever ranges they are in, and each change
-/// always has the same position. Not thread-safe.
+/// Merges the changes of several sources, which are ranges of one keyspace, into the one order of a feed: by version,
+/// then by routing key. A change is delivered once every source is resolved up to its version. So the writes of one
+/// transaction come together, whichever ranges they are in, and each change always has the same position. Not
+/// thread-safe.
 /// </summary>
 public sealed class ChangeMerger
 {
@@ -63,9 +64,13 @@ public sealed class ChangeMerger
 
     /// <summary>Takes the next complete changes.</summary>
     /// <param name="maxChanges">At least 1.</param>
-    /// <param name="maxBytes">The most bytes of keys and values. The change that reaches the limit is still included.</param>
-    /// <returns>Changes with the position after each. If all complete changes have been delivered, it is empty, and <see cref="Position"/> advances to
-    /// <see cref="Resolved"/>.</returns>
+    /// <param name="maxBytes">
+    /// The most bytes of keys and values. The change that reaches the limit is still included.
+    /// </param>
+    /// <returns>
+    /// Changes with the position after each. If all complete changes have been delivered, it is empty, and
+    /// <see cref="Position"/> advances to <see cref="Resolved"/>.
+    /// </returns>
     public List<(FeedPosition Position, RangeChange Change)> Take(int maxChanges, long maxBytes)
     {
         var taken = new List<(FeedPosition, RangeChange)>();
@@ -99,9 +104,12 @@ public sealed class ChangeMerger
                 complete.Add((index, _sources[index].Changes.Dequeue()));
         }
 
-        complete.Sort(static (left, right) => left.Change.Version != right.Change.Version
-            ? left.Change.Version.CompareTo(right.Change.Version)
-            : left.Change.Key.Span.SequenceCompareTo(right.Change.Key.Span));
+        complete.Sort(
+            static (left, right) =>
+                left.Change.Version != right.Change.Version
+                    ? left.Change.Version.CompareTo(right.Change.Version)
+                    : left.Change.Key.Span.SequenceCompareTo(right.Change.Key.Span)
+        );
         for (int first = 0, end; first < complete.Count; first = end)
         {
             var version = complete[first].Change.Version;
@@ -112,7 +120,9 @@ public sealed class ChangeMerger
         }
     }
 
-    /// <summary>Queues all changes of one version. The reader may already have received a part of the first version.</summary>
+    /// <summary>
+    /// Queues all changes of one version. The reader may already have received a part of the first version.
+    /// </summary>
     private void MergeOne(Timestamp version, List<(int Source, RangeChange Change)> changes)
     {
         for (var index = 0; index < changes.Count; index++)

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Engine.Failover;
 
 /// <summary>
-/// Chooses one timestamp for all ranges of a forced failover, and the reader from which each successor begins. A reader is of no use if it ends before another range's
-/// oldest snapshot. The ranges do not depend on the timestamp that the operator confirms: each of them must serve it.
+/// Chooses one timestamp for all ranges of a forced failover, and the reader from which each successor begins. A reader
+/// is of no use if it ends before another range's oldest snapshot. The ranges do not depend on the timestamp that the
+/// operator confirms: each of them must serve it.
 /// </summary>
 public sealed class CutChoice
 {
@@ -15,8 +16,19 @@ public sealed class CutChoice
     public CutChoice(IReadOnlyCollection<ReaderSnapshots> readers)
     {
         ArgumentNullException.ThrowIfNull(readers);
-        var oldest = readers.GroupBy(reader => reader.Range).Select(range => range.MaxBy(reader => reader.Newest)!.Oldest).DefaultIfEmpty().Max();
-        _ranges = [.. readers.Where(reader => reader.Newest >= oldest).GroupBy(reader => reader.Range).OrderBy(range => range.Key.Value).Select(range => range.ToArray())];
+        var oldest = readers
+            .GroupBy(reader => reader.Range)
+            .Select(range => range.MaxBy(reader => reader.Newest)!.Oldest)
+            .DefaultIfEmpty()
+            .Max();
+        _ranges =
+        [
+            .. readers
+                .Where(reader => reader.Newest >= oldest)
+                .GroupBy(reader => reader.Range)
+                .OrderBy(range => range.Key.Value)
+                .Select(range => range.ToArray()),
+        ];
         Oldest = oldest;
         Newest = _ranges.Select(range => range.Max(reader => reader.Newest)).DefaultIfEmpty().Min();
         Known = readers.Select(reader => reader.Known).DefaultIfEmpty().Max();
@@ -31,13 +43,22 @@ public sealed class CutChoice
     /// <summary>The largest timestamp that a reader has heard of.</summary>
     public Timestamp Known { get; }
 
-    /// <summary>Returns one reader for each range that has a useful one; null if one of these ranges cannot be cut at the timestamp.</summary>
+    /// <summary>
+    /// Returns one reader for each range that has a useful one; null if one of these ranges cannot be cut at the
+    /// timestamp.
+    /// </summary>
     /// <param name="upTo">The timestamp.</param>
-    /// <param name="isPreferred">Whether a node is in the new home, so that its successor need not cross regions.</param>
+    /// <param name="isPreferred">
+    /// Whether a node is in the new home, so that its successor need not cross regions.
+    /// </param>
     public IReadOnlyList<ReaderSnapshots>? FindSources(Timestamp upTo, Func<string, bool> isPreferred)
     {
         var sources = _ranges
-            .Select(range => range.Where(reader => reader.Oldest <= upTo && upTo <= reader.Newest).MaxBy(reader => (isPreferred(reader.Reader.Node), reader.Newest)))
+            .Select(range =>
+                range
+                    .Where(reader => reader.Oldest <= upTo && upTo <= reader.Newest)
+                    .MaxBy(reader => (isPreferred(reader.Reader.Node), reader.Newest))
+            )
             .OfType<ReaderSnapshots>()
             .ToList();
         return sources.Count == _ranges.Length ? sources : null;

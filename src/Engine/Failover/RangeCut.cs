@@ -10,11 +10,14 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Failover;
 
 /// <summary>
-/// The state of a range at a timestamp, with which its successor begins. A reader's newest snapshot lies below all of its undecided intents. So every transaction
-/// that committed up to such a timestamp is complete in the reader, and the cuts of several ranges at one timestamp have each transaction whole or not at all.
+/// The state of a range at a timestamp, with which its successor begins. A reader's newest snapshot lies below all of
+/// its undecided intents. So every transaction that committed up to such a timestamp is complete in the reader, and the
+/// cuts of several ranges at one timestamp have each transaction whole or not at all.
 /// </summary>
 /// <param name="Range">The range that is replaced.</param>
-/// <param name="Applied">The reader has applied the log up to here. A restart forgets that these records are committed.</param>
+/// <param name="Applied">
+/// The reader has applied the log up to here. A restart forgets that these records are committed.
+/// </param>
 /// <param name="UpTo">The cut keeps what is committed up to this timestamp.</param>
 /// <param name="BeginsAt">The successor's timestamps lie above this one.</param>
 public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo, Timestamp BeginsAt)
@@ -24,7 +27,9 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     /// <summary>Returns the snapshots at which a reader can be cut; null if there are none.</summary>
     /// <param name="reader">The reader.</param>
     /// <param name="node">Its node.</param>
-    /// <param name="isImported">Whether a restore filled the range. It is then incomplete until it has a GC threshold.</param>
+    /// <param name="isImported">
+    /// Whether a restore filled the range. It is then incomplete until it has a GC threshold.
+    /// </param>
     public static ReaderSnapshots? Survey(ReplicaAcceptor reader, string node, bool isImported)
     {
         ArgumentNullException.ThrowIfNull(reader);
@@ -32,14 +37,28 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
         lock (replica.Gate)
         {
             var newest = reader.Applier.NewestSnapshot;
-            if (newest.IsZero || reader.IsUnfilled || newest < replica.Store.GcThreshold || (isImported && replica.Store.GcThreshold.IsZero))
+            if (
+                newest.IsZero
+                || reader.IsUnfilled
+                || newest < replica.Store.GcThreshold
+                || (isImported && replica.Store.GcThreshold.IsZero)
+            )
                 return null;
             var known = Timestamp.Later(reader.Applier.ClosedByLeader, replica.Log.LastTimestamp);
-            return new(replica.Range, new(node, reader.Id), replica.AppliedLsn, replica.Store.GcThreshold, newest, known);
+            return new(
+                replica.Range,
+                new(node, reader.Id),
+                replica.AppliedLsn,
+                replica.Store.GcThreshold,
+                newest,
+                known
+            );
         }
     }
 
-    /// <summary>Fills the successor's only voter from a reader that takes no more records. Durable when it returns. Blocks.</summary>
+    /// <summary>
+    /// Fills the successor's only voter from a reader that takes no more records. Durable when it returns. Blocks.
+    /// </summary>
     /// <returns>False if that is impossible now; try again.</returns>
     /// <exception cref="InvalidOperationException">The reader no longer has the state at the timestamp.</exception>
     public bool TryFill(ReplicaAcceptor successor, ReplicaAcceptor reader, CancellationToken cancellationToken)
@@ -84,22 +103,33 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     }
 
     /// <summary>
-    /// Later commits become aborts, so that the memory of commits stays as full as it was, and still tells whether it may have forgotten one. Transactions that
-    /// began before the successor are refused, because they may have read what is lost.
+    /// Later commits become aborts, so that the memory of commits stays as full as it was, and still tells whether it
+    /// may have forgotten one. Transactions that began before the successor are refused, because they may have read
+    /// what is lost.
     /// </summary>
     private TransactionStateCapture Cut(TransactionState state)
     {
         if (state.Prepared.Oldest <= UpTo)
-            throw new InvalidOperationException($"the reader of range {Range.Id} has an undecided transaction from before {UpTo}");
+            throw new InvalidOperationException(
+                $"the reader of range {Range.Id} has an undecided transaction from before {UpTo}"
+            );
         var writes = state.Writes.Capture();
         return new(
             prepared: [],
             [.. state.Decisions.Capture().Where(decision => decision.Commit <= UpTo)],
-            [.. state.Commits.Capture().Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero })],
+            [
+                .. state
+                    .Commits.Capture()
+                    .Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero }),
+            ],
             [.. state.Idempotency.Capture().Where(result => result.Version <= UpTo)],
             [.. state.Unsettled.ByAge.Where(commit => commit.Commit <= UpTo)],
             forgottenUpTo: BeginsAt,
             isClosed: false,
-            writes with { Writes = writes.Writes.Where(write => write.Version <= UpTo) });
+            writes with
+            {
+                Writes = writes.Writes.Where(write => write.Version <= UpTo),
+            }
+        );
     }
 }

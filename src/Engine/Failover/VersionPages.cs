@@ -9,18 +9,33 @@ namespace GrainDb.Engine.Failover;
 /// <summary>Walks over the versions of a replica, and holds its gate for one page at a time.</summary>
 internal static class VersionPages
 {
-    /// <summary>Returns the visible versions in a time interval, by key and then newest first. Each page has the GC threshold at which it was read. There is at least one.</summary>
+    /// <summary>
+    /// Returns the visible versions in a time interval, by key and then newest first. Each page has the GC threshold at
+    /// which it was read. There is at least one.
+    /// </summary>
     /// <exception cref="InvalidOperationException"><paramref name="upTo"/> is below the GC threshold.</exception>
-    public static IEnumerable<(List<MvccRow> Rows, Timestamp GcThreshold)> Read(RangeReplica replica, RangeDescriptor range, Timestamp after, Timestamp upTo)
+    public static IEnumerable<(List<MvccRow> Rows, Timestamp GcThreshold)> Read(
+        RangeReplica replica,
+        RangeDescriptor range,
+        Timestamp after,
+        Timestamp upTo
+    )
     {
-        for (ChangeCursor? next = ChangeCursor.AtStart(range.Start); next is { } cursor;)
+        for (ChangeCursor? next = ChangeCursor.AtStart(range.Start); next is { } cursor; )
         {
             var rows = new List<MvccRow>();
             Timestamp threshold;
             lock (replica.Gate)
             {
                 threshold = replica.Store.GcThreshold;
-                var request = new RangeExport(cursor.Key, cursor.Timestamp, after, upTo, ChangesOnly: after >= threshold, range.Generation);
+                var request = new RangeExport(
+                    cursor.Key,
+                    cursor.Timestamp,
+                    after,
+                    upTo,
+                    ChangesOnly: after >= threshold,
+                    range.Generation
+                );
                 next = replica.Store.Export(request, range.End, VersionBlock.TargetBytes, rows);
             }
 

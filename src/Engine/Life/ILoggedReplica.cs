@@ -3,7 +3,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Life;
 
-/// <summary>A replica in memory that keeps its state in a log and checkpoints, whichever family it belongs to.</summary>
+/// <summary>
+/// A replica in memory that keeps its state in a log and checkpoints, whichever family it belongs to.
+/// </summary>
 public interface ILoggedReplica
 {
     /// <summary>Why its log takes nothing any more; null when it does.</summary>

@@ -3,17 +3,21 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Engine.Life;
 
 /// <summary>
-/// The life of one replica on its node while one process runs: it is opened when somebody needs it, closed when it is idle, repaired when it breaks, and
-/// removed in the end. The node does what its life decides, one step at a time. Only <see cref="Break"/> may be called at any time, on any thread.
+/// The life of one replica on its node while one process runs: it is opened when somebody needs it, closed when it is
+/// idle, repaired when it breaks, and removed in the end. The node does what its life decides, one step at a time. Only
+/// <see cref="Break"/> may be called at any time, on any thread.
 /// <para>
-/// A replica that votes is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says why that is safe. If its files are
-/// then found damaged, and a leader asks, its log is put aside, and the leader fills the replica again. If its promise is lost too, another replica has to take
-/// its place. An eventual replica is replaced at once: the others have what it acknowledged.
+/// A replica that votes is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says
+/// why that is safe. If its files are then found damaged, and a leader asks, its log is put aside, and the leader fills
+/// the replica again. If its promise is lost too, another replica has to take its place. An eventual replica is
+/// replaced at once: the others have what it acknowledged.
 /// </para>
 /// </summary>
 /// <param name="votes">Whether it votes.</param>
 /// <param name="time">The monotonic clock.</param>
-/// <param name="tell">Told what an operator should hear; the same reason only once until the replica is open again.</param>
+/// <param name="tell">
+/// Told what an operator should hear; the same reason only once until the replica is open again.
+/// </param>
 public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, string> tell)
 {
     private volatile LifeState _state;
@@ -52,8 +56,13 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <summary>Whether its range is being deleted: nobody begins to serve it any more.</summary>
     public bool IsRetired { get; private set; }
 
-    /// <summary>Somebody needs the replica. When this returns true, the node closes what it has of it in memory and calls <see cref="Open"/>.</summary>
-    public bool ShouldOpen() => State == LifeState.Idle || (State == LifeState.Broken && _remedy == Remedy.Reopen && MayBegin(ref _reopenedAt, PauseBetweenReopenings));
+    /// <summary>
+    /// Somebody needs the replica. When this returns true, the node closes what it has of it in memory and calls
+    /// <see cref="Open"/>.
+    /// </summary>
+    public bool ShouldOpen() =>
+        State == LifeState.Idle
+        || (State == LifeState.Broken && _remedy == Remedy.Reopen && MayBegin(ref _reopenedAt, PauseBetweenReopenings));
 
     /// <summary>Opens the replica, and puts its log aside where nothing else helps.</summary>
     /// <param name="byLeader">Whether a leader needs it, which can fill it again.</param>
@@ -83,10 +92,15 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     /// <summary>The replica failed, and answers nothing any more.</summary>
     /// <param name="reason">What happened.</param>
-    /// <param name="mayReopen">Whether opening it again may help. Not when records contradict what is committed: a person has to look at that.</param>
+    /// <param name="mayReopen">
+    /// Whether opening it again may help. Not when records contradict what is committed: a person has to look at that.
+    /// </param>
     public void Break(string reason, bool mayReopen = true)
     {
-        var remedy = !mayReopen ? Remedy.Inspect : votes ? Remedy.Reopen : Remedy.Replace;
+        var remedy =
+            !mayReopen ? Remedy.Inspect
+            : votes ? Remedy.Reopen
+            : Remedy.Replace;
         if (_brokenReason is null || remedy > _remedy)
             _remedy = remedy;
         if (_brokenReason is not null)
@@ -116,7 +130,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
                 tell(LifeNews.Reopened, brokenBefore);
             return false;
         }
-        catch (Exception exception) when (exception is IOException || !(votes || exception is WalCorruptionException or InvalidDataException))
+        catch (Exception exception)
+            when (exception is IOException || !(votes || exception is WalCorruptionException or InvalidDataException))
         {
             _brokenReason = brokenBefore; // the next attempt may find nothing wrong
             Tell(LifeNews.NotOpened, exception);

@@ -12,12 +12,17 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Membership;
 
 /// <summary>
-/// One node's replica of a value that a small group of nodes keeps: a range with one key, which needs no catalog and elects its leader by itself.
+/// One node's replica of a value that a small group of nodes keeps: a range with one key, which needs no catalog and
+/// elects its leader by itself.
 /// <para>
-/// It works whatever the wall clocks say, because nodes must meet before they can compare them. So its clock takes every timestamp that it hears. That is
-/// safe here: nobody reads the value at a timestamp, and leases run on the monotonic clock.
+/// It works whatever the wall clocks say, because nodes must meet before they can compare them. So its clock takes
+/// every timestamp that it hears. That is safe here: nobody reads the value at a timestamp, and leases run on the
+/// monotonic clock.
 /// </para>
-/// <para>The host calls <see cref="Tick"/> from one thread at a time. All else may be called on any thread that may wait for the disk.</para>
+/// <para>
+/// The host calls <see cref="Tick"/> from one thread at a time. All else may be called on any thread that may wait for
+/// the disk.
+/// </para>
 /// </summary>
 public sealed class ReplicatedValue : IAsyncDisposable
 {
@@ -30,7 +35,12 @@ public sealed class ReplicatedValue : IAsyncDisposable
     private static readonly RangeDescriptor Descriptor = new(Range, "membership", [], null, Generation: 1, []);
 
     /// <summary>Small files, and no reserve: nodes must be able to start and stop while their disks are full.</summary>
-    private static readonly WalOptions Wal = new() { MaxSegmentBytes = 256 << 10, MinCheckpointBytes = 256 << 10, ReservedFreeBytes = 0 };
+    private static readonly WalOptions Wal = new()
+    {
+        MaxSegmentBytes = 256 << 10,
+        MinCheckpointBytes = 256 << 10,
+        ReservedFreeBytes = 0,
+    };
 
     /// <summary>Voters campaign this long after each other, so that they seldom split the vote.</summary>
     private static readonly TimeSpan Stagger = TimeSpan.FromMilliseconds(200);
@@ -45,7 +55,9 @@ public sealed class ReplicatedValue : IAsyncDisposable
     private long? _leaderlessSince;
 
     /// <summary>Opens the replica's files, or creates them.</summary>
-    /// <exception cref="WalCorruptionException">A file is damaged. The replica's id must never be used again.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// A file is damaged. The replica's id must never be used again.
+    /// </exception>
     /// <exception cref="IOException">The files cannot be used now.</exception>
     public ReplicatedValue(ReplicatedValueOptions options, IWalFileSystem files, IReplicaTransport transport)
     {
@@ -54,8 +66,24 @@ public sealed class ReplicatedValue : IAsyncDisposable
         _clock = new HybridLogicalClock(options.Time, HybridLogicalClock.DefaultMaxOffset);
         _transport = new ClockFollowingTransport(transport, _clock);
         var initial = options.IsFirst ? new RangeConfiguration([options.Replica], []) : RangeConfiguration.Unknown;
-        var replica = RangeReplica.Open(new RangeReplicaOptions(Range, options.Replica.Id, options.Directory, Wal, GroupCommitOptions.Default, initial), files, _clock);
-        _acceptor = new ReplicaAcceptor(replica, options.Replication, options.Time, new LeaseMemory(options.Time, options.Time.GetTimestamp()));
+        var replica = RangeReplica.Open(
+            new RangeReplicaOptions(
+                Range,
+                options.Replica.Id,
+                options.Directory,
+                Wal,
+                GroupCommitOptions.Default,
+                initial
+            ),
+            files,
+            _clock
+        );
+        _acceptor = new ReplicaAcceptor(
+            replica,
+            options.Replication,
+            options.Time,
+            new LeaseMemory(options.Time, options.Time.GetTimestamp())
+        );
     }
 
     /// <summary>This replica.</summary>
@@ -70,8 +98,13 @@ public sealed class ReplicatedValue : IAsyncDisposable
     /// <summary>Why the replica answers no more and must be opened again; null while it works.</summary>
     public string? BrokenReason => _failure ?? _acceptor.Replica.BrokenReason;
 
-    /// <summary>Sends a leader's heartbeats, ends a leadership that cannot commit, and campaigns where nobody leads. Due several times per heartbeat.</summary>
-    /// <param name="isLeaderKnown">Whether a leader has just answered this node. A replica that was replaced hears nothing else of it.</param>
+    /// <summary>
+    /// Sends a leader's heartbeats, ends a leadership that cannot commit, and campaigns where nobody leads. Due several
+    /// times per heartbeat.
+    /// </summary>
+    /// <param name="isLeaderKnown">
+    /// Whether a leader has just answered this node. A replica that was replaced hears nothing else of it.
+    /// </param>
     public void Tick(bool isLeaderKnown)
     {
         if (_contender is { IsStopped: false } contender)
@@ -101,38 +134,42 @@ public sealed class ReplicatedValue : IAsyncDisposable
     }
 
     /// <summary>Answers a candidate. Null stands for no answer, here and below.</summary>
-    public PromiseAnswer? Promise(PromiseRequest request) => Guarded(() =>
-    {
-        _clock.Restore(request.Clock);
-        return _acceptor.Promise(request);
-    });
+    public PromiseAnswer? Promise(PromiseRequest request) =>
+        Guarded(() =>
+        {
+            _clock.Restore(request.Clock);
+            return _acceptor.Promise(request);
+        });
 
     /// <summary>Takes a leader's records or heartbeat.</summary>
-    public AppendAnswer? Append(AppendRequest request) => Guarded(() =>
-    {
-        _clock.Restore(request.Clock);
-        var answer = _acceptor.Append(request);
-        if (_acceptor.Applier.HasUnapplied)
-            _acceptor.ApplyCommitted();
-        return answer;
-    });
+    public AppendAnswer? Append(AppendRequest request) =>
+        Guarded(() =>
+        {
+            _clock.Restore(request.Clock);
+            var answer = _acceptor.Append(request);
+            if (_acceptor.Applier.HasUnapplied)
+                _acceptor.ApplyCommitted();
+            return answer;
+        });
 
     /// <summary>Gives a candidate records that it lacks.</summary>
     public FetchAnswer? Fetch(FetchRequest request) => Guarded(() => _acceptor.Fetch(request));
 
     /// <summary>Takes a block of a leader's snapshot.</summary>
-    public SnapshotAnswer? ReceiveSnapshot(SnapshotChunk chunk) => Guarded(() =>
-    {
-        _clock.Restore(chunk.Timestamp);
-        return _acceptor.ReceiveSnapshot(chunk);
-    });
+    public SnapshotAnswer? ReceiveSnapshot(SnapshotChunk chunk) =>
+        Guarded(() =>
+        {
+            _clock.Restore(chunk.Timestamp);
+            return _acceptor.ReceiveSnapshot(chunk);
+        });
 
     /// <summary>Learns that the leader has stopped.</summary>
-    public ReleaseNotice? Release(ReleaseNotice notice) => Guarded(() =>
-    {
-        _acceptor.Release(notice);
-        return notice;
-    });
+    public ReleaseNotice? Release(ReleaseNotice notice) =>
+        Guarded(() =>
+        {
+            _acceptor.Release(notice);
+            return notice;
+        });
 
     /// <summary>Hands a leadership over, and closes the files. The host calls <see cref="Tick"/> no more.</summary>
     public async ValueTask DisposeAsync()
@@ -152,7 +189,12 @@ public sealed class ReplicatedValue : IAsyncDisposable
         var place = _acceptor.Configuration.Members.ToList().IndexOf(Replica);
         if (place >= 0 && !_acceptor.ExpectsLeader && _acceptor.Heir == Replica.Node && !isLeaderKnown)
             return BrokenReason is null;
-        if (place < 0 || isLeaderKnown || BrokenReason is not null || (_acceptor.ExpectsLeader && _acceptor.LeaseOverFor < TimeSpan.Zero))
+        if (
+            place < 0
+            || isLeaderKnown
+            || BrokenReason is not null
+            || (_acceptor.ExpectsLeader && _acceptor.LeaseOverFor < TimeSpan.Zero)
+        )
         {
             _leaderlessSince = null;
             return false;
@@ -165,8 +207,21 @@ public sealed class ReplicatedValue : IAsyncDisposable
     private async Task CampaignAsync()
     {
         _leaderlessSince = null;
-        var contender = _contender = new RangeLeader(_acceptor, _transport, new RangeLeaderOptions(
-            Descriptor, KeyspacePartitioning.Range, Replica.Node, Region: "", MaxBytes, _options.NewNonce(), _options.Schedule, _options.Time, NoTransactionRecovery.Instance));
+        var contender = _contender = new RangeLeader(
+            _acceptor,
+            _transport,
+            new RangeLeaderOptions(
+                Descriptor,
+                KeyspacePartitioning.Range,
+                Replica.Node,
+                Region: "",
+                MaxBytes,
+                _options.NewNonce(),
+                _options.Schedule,
+                _options.Time,
+                NoTransactionRecovery.Instance
+            )
+        );
         if (await contender.StartAsync() is null)
             _leader = new ValueLeader(contender);
     }
@@ -177,19 +232,22 @@ public sealed class ReplicatedValue : IAsyncDisposable
         {
             return BrokenReason is null ? work() : default;
         }
-        catch (Exception exception) when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
+        catch (Exception exception)
+            when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
         {
             _failure = exception.Message;
             return default;
         }
-        catch (Exception exception) when (exception is ObjectDisposedException or IOException or LogTruncatedException or LogReplacedException)
+        catch (Exception exception)
+            when (exception is ObjectDisposedException or IOException or LogTruncatedException or LogReplacedException)
         {
             return default; // it was just closed, or cannot write now
         }
     }
 
     /// <summary>Raises the clock to the timestamps of each answer, before the machines could refuse them.</summary>
-    private sealed class ClockFollowingTransport(IReplicaTransport transport, HybridLogicalClock clock) : IReplicaTransport
+    private sealed class ClockFollowingTransport(IReplicaTransport transport, HybridLogicalClock clock)
+        : IReplicaTransport
     {
         public async Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request)
         {
@@ -207,9 +265,11 @@ public sealed class ReplicatedValue : IAsyncDisposable
             return answer;
         }
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => transport.FetchAsync(to, request);
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            transport.FetchAsync(to, request);
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => transport.SnapshotAsync(to, chunk);
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            transport.SnapshotAsync(to, chunk);
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice) => transport.Release(to, notice);
     }

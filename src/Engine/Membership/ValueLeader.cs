@@ -6,7 +6,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Membership;
 
-/// <summary>One leadership over a <see cref="ReplicatedValue"/>. Reads are linearizable, and a write replaces exactly the version that was read.</summary>
+/// <summary>
+/// One leadership over a <see cref="ReplicatedValue"/>. Reads are linearizable, and a write replaces exactly the
+/// version that was read.
+/// </summary>
 public sealed class ValueLeader
 {
     private static readonly byte[] Key = [(byte)'v'];
@@ -26,19 +29,29 @@ public sealed class ValueLeader
     public RangeConfiguration Voters => _leader.Configuration;
 
     /// <summary>Reads the value. It is not found before the first write.</summary>
-    public ValueTask<ReadResult> ReadAsync() => _leader.ReadAsync(new RangeRead(Key, Timestamp.Zero, _leader.Descriptor.Generation));
+    public ValueTask<ReadResult> ReadAsync() =>
+        _leader.ReadAsync(new RangeRead(Key, Timestamp.Zero, _leader.Descriptor.Generation));
 
     /// <summary>Replaces a version of the value.</summary>
     /// <param name="value">The new value.</param>
     /// <param name="version">The version that was read; zero for the first write.</param>
     public ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> value, Timestamp version)
     {
-        var condition = new WriteCondition(version.IsZero ? ConditionKind.NotExists : ConditionKind.VersionEquals, version);
-        return _leader.WriteAsync(new RangeWrite([new KeyWrite(Key, WriteKind.Put, value, "", condition, null)], _leader.Descriptor.Generation));
+        var condition = new WriteCondition(
+            version.IsZero ? ConditionKind.NotExists : ConditionKind.VersionEquals,
+            version
+        );
+        return _leader.WriteAsync(
+            new RangeWrite(
+                [new KeyWrite(Key, WriteKind.Put, value, "", condition, null)],
+                _leader.Descriptor.Generation
+            )
+        );
     }
 
     /// <summary>Changes the voters. Null once that is committed.</summary>
-    public Task<Failure?> ChangeVotersAsync(ReplicaDescriptor[] voters) => _leader.ChangeMembershipAsync(voters, ChangePatience);
+    public Task<Failure?> ChangeVotersAsync(ReplicaDescriptor[] voters) =>
+        _leader.ChangeMembershipAsync(voters, ChangePatience);
 
     internal async Task ForgetOldValuesAsync()
     {

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// An inner block: children, with a separator between each two. Every branch has at least two children, so a leaf that disappears always has a neighbour with
-/// the same parent.
+/// An inner block: children, with a separator between each two. Every branch has at least two children, so a leaf that
+/// disappears always has a neighbour with the same parent.
 /// </summary>
 internal sealed class BranchBlock : TreeBlock
 {
@@ -21,7 +21,9 @@ internal sealed class BranchBlock : TreeBlock
     public ChildSlots Children;
     public SeparatorSlots Separators;
 
-    /// <summary>Returns the index of the child that contains the given place: the number of separators at or before it.</summary>
+    /// <summary>
+    /// Returns the index of the child that contains the given place: the number of separators at or before it.
+    /// </summary>
     public int ChildFor(ReadOnlySpan<byte> key, ulong timestamp) => Find(key, timestamp, countEqual: true);
 
     /// <summary>Returns the index of the last child that can contain anything before the given place.</summary>

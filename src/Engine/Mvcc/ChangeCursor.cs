@@ -2,7 +2,9 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Mvcc;
 
-/// <summary>The position of a walk over changes: it continues at the first version that is not before this one.</summary>
+/// <summary>
+/// The position of a walk over changes: it continues at the first version that is not before this one.
+/// </summary>
 /// <param name="Key">The routing key.</param>
 /// <param name="Timestamp">The timestamp of the version.</param>
 public readonly record struct ChangeCursor(byte[] Key, Timestamp Timestamp)

@@ -1,6 +1,9 @@
 namespace GrainDb.Engine.Mvcc;
 
-/// <summary>One slice of a walk over all versions, which selects those of a time interval. It skips blocks without versions that are new enough.</summary>
+/// <summary>
+/// One slice of a walk over all versions, which selects those of a time interval. It skips blocks without versions that
+/// are new enough.
+/// </summary>
 internal readonly ref struct ChangeScanner(VersionSlabs slabs, ChangeSelection selection)
 {
     /// <summary>The most versions and skipped blocks of one slice.</summary>
@@ -44,13 +47,21 @@ internal readonly ref struct ChangeScanner(VersionSlabs slabs, ChangeSelection s
     {
         ref var entry = ref leaf.Entries[index];
         var previous = default(Interfaces.Keys.Timestamp);
-        if (index + 1 < leaf.Count ? leaf.ContinuesKey(slabs, index + 1) : leaf.Next?.ContinuesKeyOfPrevious(slabs) ?? false)
+        if (
+            index + 1 < leaf.Count
+                ? leaf.ContinuesKey(slabs, index + 1)
+                : leaf.Next?.ContinuesKeyOfPrevious(slabs) ?? false
+        )
         {
             ref var older = ref index + 1 < leaf.Count ? ref leaf.Entries[index + 1] : ref leaf.Next!.Entries[0];
             if (older.IsLiveAt(slabs, entry.Timestamp))
                 previous = new(older.Timestamp);
         }
 
-        return new(slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength), entry.ToVersion(slabs), previous);
+        return new(
+            slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength),
+            entry.ToVersion(slabs),
+            previous
+        );
     }
 }

@@ -3,9 +3,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// Collects the changes for one answer, in any order of timestamps, and keeps the oldest ones that fit. If a limit is exceeded, all changes with the newest
-/// timestamp are removed, and <see cref="UpTo"/> moves below it. So the selection always has all changes of its time interval. The last remaining timestamp is
-/// never removed, however many changes it has.
+/// Collects the changes for one answer, in any order of timestamps, and keeps the oldest ones that fit. If a limit is
+/// exceeded, all changes with the newest timestamp are removed, and <see cref="UpTo"/> moves below it. So the selection
+/// always has all changes of its time interval. The last remaining timestamp is never removed, however many changes it
+/// has.
 /// </summary>
 public sealed class ChangeSelection
 {
@@ -52,8 +53,8 @@ public sealed class ChangeSelection
     public bool Counts(ReadOnlySpan<byte> routingKey) => _filter?.Invoke(routingKey) ?? true;
 
     /// <summary>
-    /// Adds a change, for which <see cref="Contains"/> and <see cref="Counts"/> must be true. Changes with the same timestamp must come in the order of their
-    /// keys.
+    /// Adds a change, for which <see cref="Contains"/> and <see cref="Counts"/> must be true. Changes with the same
+    /// timestamp must come in the order of their keys.
     /// </summary>
     public void Add(in MvccChange change)
     {

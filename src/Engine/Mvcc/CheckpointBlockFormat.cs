@@ -1,9 +1,9 @@
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// One block of a checkpoint, format version 2; docs/formats/mvcc-block.md draws it. A block can be decoded without the others.
-/// Lengths are in bytes, integers little-endian, <c>varint</c> is LEB128, <c>zigzag</c> a varint of a difference modulo 2^64. The
-/// checkpoint file adds length and CRC.
+/// One block of a checkpoint, format version 2; docs/formats/mvcc-block.md draws it. A block can be decoded without the
+/// others. Lengths are in bytes, integers little-endian, <c>varint</c> is LEB128, <c>zigzag</c> a varint of a
+/// difference modulo 2^64. The checkpoint file adds length and CRC.
 /// <code>
 /// offset  size    field
 /// 0       1       format version = 2

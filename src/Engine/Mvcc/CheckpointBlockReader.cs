@@ -17,8 +17,13 @@ internal ref struct CheckpointBlockReader
     /// <exception cref="InvalidDataException">The block does not have a known version.</exception>
     public CheckpointBlockReader(ReadOnlySpan<byte> block)
     {
-        if (block.IsEmpty || block[0] is not (CheckpointBlockFormat.Version or CheckpointBlockFormat.VersionWithoutTombstoneValues))
-            throw new InvalidDataException($"Unknown block format version {(block.IsEmpty ? 0 : block[0])}; this program reads versions 1 and 2.");
+        if (
+            block.IsEmpty
+            || block[0] is not (CheckpointBlockFormat.Version or CheckpointBlockFormat.VersionWithoutTombstoneValues)
+        )
+            throw new InvalidDataException(
+                $"Unknown block format version {(block.IsEmpty ? 0 : block[0])}; this program reads versions 1 and 2."
+            );
         _knownFlags = CheckpointBlockFormat.Tombstone | CheckpointBlockFormat.Expires | CheckpointBlockFormat.SameKey;
         if (block[0] == CheckpointBlockFormat.Version)
             _knownFlags |= CheckpointBlockFormat.TombstoneValue;
@@ -31,7 +36,9 @@ internal ref struct CheckpointBlockReader
         if (_remaining < 0 || _remaining > _rest.Length)
             throw new InvalidDataException($"The block claims {_remaining} entries in {_rest.Length} bytes.");
         if (Decided > GcThreshold)
-            throw new InvalidDataException($"The block's decided threshold {Decided} is above its GC threshold {GcThreshold}.");
+            throw new InvalidDataException(
+                $"The block's decided threshold {Decided} is above its GC threshold {GcThreshold}."
+            );
     }
 
     public Timestamp GcThreshold { get; }
@@ -55,12 +62,19 @@ internal ref struct CheckpointBlockReader
     {
         if (_remaining == 0)
         {
-            return _rest.IsEmpty ? false : throw new InvalidDataException($"The block has {_rest.Length} bytes after its last entry.");
+            return _rest.IsEmpty
+                ? false
+                : throw new InvalidDataException($"The block has {_rest.Length} bytes after its last entry.");
         }
 
         _remaining--;
         var flags = Take(1)[0];
-        if ((flags & ~_knownFlags) != 0 || (flags & 3) == 3 || (flags & (CheckpointBlockFormat.Tombstone | CheckpointBlockFormat.TombstoneValue)) == CheckpointBlockFormat.TombstoneValue)
+        if (
+            (flags & ~_knownFlags) != 0
+            || (flags & 3) == 3
+            || (flags & (CheckpointBlockFormat.Tombstone | CheckpointBlockFormat.TombstoneValue))
+                == CheckpointBlockFormat.TombstoneValue
+        )
             throw new InvalidDataException($"The block has an entry with invalid flags {flags}.");
         if ((flags & CheckpointBlockFormat.SameKey) == 0)
             ReadKey();
@@ -70,10 +84,14 @@ internal ref struct CheckpointBlockReader
 
         Timestamp = new(Varint.Add(Timestamp.Value, TakeNumber()));
         IsTombstone = (flags & CheckpointBlockFormat.Tombstone) != 0;
-        ExpiresAt = (flags & CheckpointBlockFormat.Expires) == 0 ? default : new(Varint.Add(Timestamp.Value, TakeNumber()));
+        ExpiresAt =
+            (flags & CheckpointBlockFormat.Expires) == 0 ? default : new(Varint.Add(Timestamp.Value, TakeNumber()));
         if ((flags & CheckpointBlockFormat.Expires) != 0 && ExpiresAt.IsZero)
             throw new InvalidDataException("The block has an entry that expires at zero.");
-        Value = IsTombstone && (flags & CheckpointBlockFormat.TombstoneValue) == 0 ? default : Take(TakeLength(MvccLimits.MaxValueBytes, "value"));
+        Value =
+            IsTombstone && (flags & CheckpointBlockFormat.TombstoneValue) == 0
+                ? default
+                : Take(TakeLength(MvccLimits.MaxValueBytes, "value"));
         return true;
     }
 
@@ -90,7 +108,9 @@ internal ref struct CheckpointBlockReader
     private int TakeLength(int limit, string what)
     {
         var length = TakeNumber();
-        return length <= (ulong)limit ? (int)length : throw new InvalidDataException($"The block has a {what} of {length} bytes; the limit is {limit}.");
+        return length <= (ulong)limit
+            ? (int)length
+            : throw new InvalidDataException($"The block has a {what} of {length} bytes; the limit is {limit}.");
     }
 
     private ReadOnlySpan<byte> Take(int length)

@@ -6,8 +6,17 @@ namespace GrainDb.Engine.Mvcc;
 /// <summary>Writes a block of <see cref="CheckpointBlockFormat"/>, beginning at a position of the tree.</summary>
 internal static class CheckpointBlockWriter
 {
-    /// <summary>Writes versions until the next one might exceed <paramref name="maxBytes"/>, but at least one if there is one. Returns whether more remain.</summary>
-    public static bool Write(VersionSlabs slabs, TreePosition from, MvccCheckpointCursor cursor, IBufferWriter<byte> output, int maxBytes)
+    /// <summary>
+    /// Writes versions until the next one might exceed <paramref name="maxBytes"/>, but at least one if there is one.
+    /// Returns whether more remain.
+    /// </summary>
+    public static bool Write(
+        VersionSlabs slabs,
+        TreePosition from,
+        MvccCheckpointCursor cursor,
+        IBufferWriter<byte> output,
+        int maxBytes
+    )
     {
         var (count, next) = Measure(from, maxBytes);
         var header = output.GetSpan(CheckpointBlockFormat.HeaderBytes);
@@ -33,8 +42,8 @@ internal static class CheckpointBlockWriter
         return next.Leaf is not null;
     }
 
-    // The number of entries comes first in the block, so the entries are measured before they are written. The measure ignores that keys may share
-    // bytes.
+    // The number of entries comes first in the block, so the entries are measured before they are written. The measure
+    // ignores that keys may share bytes.
     private static (int Count, TreePosition Next) Measure(TreePosition from, int maxBytes)
     {
         var bytes = (long)CheckpointBlockFormat.HeaderBytes;
@@ -67,7 +76,8 @@ internal static class CheckpointBlockWriter
         ReadOnlySpan<byte> previousKey,
         bool isFirst,
         ulong previousTimestamp,
-        IBufferWriter<byte> output)
+        IBufferWriter<byte> output
+    )
     {
         var key = entry.Key(slabs);
         var shared = key.CommonPrefixLength(previousKey);
@@ -75,7 +85,8 @@ internal static class CheckpointBlockWriter
         var expiresAt = entry.ExpiresAt(slabs);
 
         var span = output.GetSpan(CheckpointBlockFormat.MaxEntryOverheadBytes + key.Length + entry.ValueLength);
-        var flags = (entry.IsTombstone ? CheckpointBlockFormat.Tombstone : 0)
+        var flags =
+            (entry.IsTombstone ? CheckpointBlockFormat.Tombstone : 0)
             | (expiresAt != 0 ? CheckpointBlockFormat.Expires : 0)
             | (sameKey ? CheckpointBlockFormat.SameKey : 0)
             | (entry is { IsTombstone: true, ValueLength: > 0 } ? CheckpointBlockFormat.TombstoneValue : 0);

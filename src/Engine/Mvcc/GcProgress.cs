@@ -6,14 +6,17 @@ namespace GrainDb.Engine.Mvcc;
 /// <param name="FreedVersions">Removed versions.</param>
 /// <param name="FreedBytes">Bytes of the removed keys and values.</param>
 /// <param name="MovedBytes">Live bytes that were copied from sparse slab pages.</param>
-/// <param name="PassComplete">Whether the pass has ended. There is nothing more to do until the store or its threshold changes.</param>
+/// <param name="PassComplete">
+/// Whether the pass has ended. There is nothing more to do until the store or its threshold changes.
+/// </param>
 public readonly record struct GcProgress(
     int Examined,
     int FreedKeys,
     int FreedVersions,
     long FreedBytes,
     long MovedBytes,
-    bool PassComplete)
+    bool PassComplete
+)
 {
     /// <summary>There was nothing to do.</summary>
     public static readonly GcProgress Nothing = new(0, 0, 0, 0, 0, PassComplete: true);

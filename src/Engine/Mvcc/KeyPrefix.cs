@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The next eight bytes of a key as a number with the same order, padded with zeros. It decides most comparisons in a block without reading the key. Source:
-/// the "poor man's normalized keys" of Graefe, "Modern B-Tree Techniques" (2011), section 3.6.
+/// The next eight bytes of a key as a number with the same order, padded with zeros. It decides most comparisons in a
+/// block without reading the key. Source: the "poor man's normalized keys" of Graefe, "Modern B-Tree Techniques"
+/// (2011), section 3.6.
 /// </summary>
 internal static class KeyPrefix
 {
@@ -14,7 +15,9 @@ internal static class KeyPrefix
     /// <summary>Returns the prefix of <paramref name="key"/> after its first <paramref name="skip"/> bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong At(ReadOnlySpan<byte> key, int skip) =>
-        key.Length - skip >= Bytes ? BinaryPrimitives.ReadUInt64BigEndian(key[skip..]) : ReadShortKey(key, key.Length - skip);
+        key.Length - skip >= Bytes
+            ? BinaryPrimitives.ReadUInt64BigEndian(key[skip..])
+            : ReadShortKey(key, key.Length - skip);
 
     private static ulong ReadShortKey(ReadOnlySpan<byte> key, int rest)
     {

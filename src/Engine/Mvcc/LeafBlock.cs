@@ -7,8 +7,8 @@ namespace GrainDb.Engine.Mvcc;
 internal abstract class TreeBlock
 {
     /// <summary>
-    /// The number of leading key bytes that the prefixes in this block omit. All keys in this block share them, because the separators on both sides do. The
-    /// keys may share more bytes, but never fewer.
+    /// The number of leading key bytes that the prefixes in this block omit. All keys in this block share them, because
+    /// the separators on both sides do. The keys may share more bytes, but never fewer.
     /// </summary>
     public int Skip;
 
@@ -17,12 +17,15 @@ internal abstract class TreeBlock
 }
 
 /// <summary>
-/// Up to <see cref="Capacity"/> versions, ordered by key and then newest first. The block is one object without arrays of its own, so a search usually reads
-/// only its prefixes and one entry. No leaf is empty, except the only one of an empty tree.
+/// Up to <see cref="Capacity"/> versions, ordered by key and then newest first. The block is one object without arrays
+/// of its own, so a search usually reads only its prefixes and one entry. No leaf is empty, except the only one of an
+/// empty tree.
 /// </summary>
 internal sealed class LeafBlock : TreeBlock
 {
-    /// <summary>The most versions of a block. At most 64, because the collector stores one bit for each in a word.</summary>
+    /// <summary>
+    /// The most versions of a block. At most 64, because the collector stores one bit for each in a word.
+    /// </summary>
     public const int Capacity = PrefixSlots.Capacity;
 
     /// <summary>The size of the object in bytes.</summary>
@@ -31,7 +34,10 @@ internal sealed class LeafBlock : TreeBlock
     public LeafBlock? Previous;
     public LeafBlock? Next;
 
-    /// <summary>The index of the last insert. It distinguishes ascending and descending inserts from random ones when the block splits.</summary>
+    /// <summary>
+    /// The index of the last insert. It distinguishes ascending and descending inserts from random ones when the block
+    /// splits.
+    /// </summary>
     public int LastInsert = NoInsert;
 
     /// <summary>An upper bound of the block's timestamps. It is not lowered when versions are removed.</summary>
@@ -50,7 +56,8 @@ internal sealed class LeafBlock : TreeBlock
         if (low == Count || Prefixes[low] != target)
             return low;
 
-        // Usually one entry has this prefix. Otherwise they are versions of one key, or keys that differ after the prefix.
+        // Usually one entry has this prefix. Otherwise they are versions of one key, or keys that differ after the
+        // prefix.
         if (low + 1 == Count || Prefixes[low + 1] != target)
             return IsBefore(slabs, low, key, timestamp) ? low + 1 : low;
         var high = Prefixes.CountLessOrEqual(Count, target);
@@ -66,7 +73,8 @@ internal sealed class LeafBlock : TreeBlock
         return low;
     }
 
-    public bool HasKey(VersionSlabs slabs, int index, ReadOnlySpan<byte> key) => Entries[index].Key(slabs).SequenceEqual(key);
+    public bool HasKey(VersionSlabs slabs, int index, ReadOnlySpan<byte> key) =>
+        Entries[index].Key(slabs).SequenceEqual(key);
 
     /// <summary>Whether the entry has this key. Only valid for keys that belong to this block.</summary>
     public bool HasRoutedKey(VersionSlabs slabs, int index, ReadOnlySpan<byte> key)
@@ -76,7 +84,9 @@ internal sealed class LeafBlock : TreeBlock
         return key.Length - Skip <= KeyPrefix.Bytes || Entries[index].Key(slabs)[Skip..].SequenceEqual(key[Skip..]);
     }
 
-    /// <summary>Whether the entry at <paramref name="index"/>, which must be above zero, has the same key as the previous one.</summary>
+    /// <summary>
+    /// Whether the entry at <paramref name="index"/>, which must be above zero, has the same key as the previous one.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool ContinuesKey(VersionSlabs slabs, int index) =>
         Prefixes[index] == Prefixes[index - 1] && SameKey(slabs, Entries[index], Entries[index - 1]);
@@ -87,7 +97,8 @@ internal sealed class LeafBlock : TreeBlock
 
     /// <summary>Whether two entries have the same key.</summary>
     public static bool SameKey(VersionSlabs slabs, in VersionEntry left, in VersionEntry right) =>
-        left.KeyLength == right.KeyLength && (left.SharesKeyWith(right) || left.Key(slabs).SequenceEqual(right.Key(slabs)));
+        left.KeyLength == right.KeyLength
+        && (left.SharesKeyWith(right) || left.Key(slabs).SequenceEqual(right.Key(slabs)));
 
     /// <summary>Inserts an entry. The block must not be full.</summary>
     public void InsertAt(int index, ulong prefix, in VersionEntry entry)
@@ -101,7 +112,9 @@ internal sealed class LeafBlock : TreeBlock
         NewestTimestamp = Math.Max(NewestTimestamp, entry.Timestamp);
     }
 
-    /// <summary>Moves the entries from <paramref name="index"/> on to an empty block. The prefixes stay the same.</summary>
+    /// <summary>
+    /// Moves the entries from <paramref name="index"/> on to an empty block. The prefixes stay the same.
+    /// </summary>
     public void MoveTail(int index, LeafBlock target)
     {
         Prefixes[index..Count].CopyTo(target.Prefixes[..]);
@@ -157,10 +170,12 @@ internal sealed class LeafBlock : TreeBlock
     {
         ref var entry = ref Entries[index];
 
-        // If both remaining keys fit into the prefix and the prefixes are equal, they differ at most in trailing zero bytes.
-        var order = entry.KeyLength - Skip <= KeyPrefix.Bytes && key.Length - Skip <= KeyPrefix.Bytes
-            ? entry.KeyLength - key.Length
-            : entry.Key(slabs)[Skip..].SequenceCompareTo(key[Skip..]);
+        // If both remaining keys fit into the prefix and the prefixes are equal, they differ at most in trailing zero
+        // bytes.
+        var order =
+            entry.KeyLength - Skip <= KeyPrefix.Bytes && key.Length - Skip <= KeyPrefix.Bytes
+                ? entry.KeyLength - key.Length
+                : entry.Key(slabs)[Skip..].SequenceCompareTo(key[Skip..]);
         return order < 0 || (order == 0 && entry.Timestamp > timestamp);
     }
 }

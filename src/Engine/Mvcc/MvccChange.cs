@@ -5,8 +5,10 @@ namespace GrainDb.Engine.Mvcc;
 /// <summary>A version as a change of its key.</summary>
 /// <param name="Key">The routing key. Its memory is immutable and stays valid.</param>
 /// <param name="Version">The version. It may be a tombstone.</param>
-/// <param name="Previous">The timestamp of the previous version, if a reader just below the change finds a value in it; otherwise zero. So it does not depend
-/// on how much garbage was collected.</param>
+/// <param name="Previous">
+/// The timestamp of the previous version, if a reader just below the change finds a value in it; otherwise zero. So it
+/// does not depend on how much garbage was collected.
+/// </param>
 public readonly record struct MvccChange(ReadOnlyMemory<byte> Key, MvccVersion Version, Timestamp Previous)
 {
     /// <summary>The size of key and value in bytes.</summary>

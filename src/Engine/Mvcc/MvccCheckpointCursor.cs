@@ -3,13 +3,14 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The position of a fuzzy checkpoint. The store may change between slices. Changes before the cursor are in the log after the LSN at which the checkpoint
-/// began, and replay restores them.
+/// The position of a fuzzy checkpoint. The store may change between slices. Changes before the cursor are in the log
+/// after the LSN at which the checkpoint began, and replay restores them.
 /// <para>
-/// While a checkpoint is being written, the collector does not move on to a newer threshold. So the blocks contain everything above <see cref="GcThreshold"/>
-/// that the store had at the beginning, in whatever order versions arrived, and replay can repeat every decision. This lasts from
-/// <see cref="MvccStore.BeginCheckpoint"/> to the last slice or <see cref="MvccStore.EndCheckpoint"/>. Only one checkpoint is written at a time: beginning
-/// another one ends this one.
+/// While a checkpoint is being written, the collector does not move on to a newer threshold. So the blocks contain
+/// everything above <see cref="GcThreshold"/> that the store had at the beginning, in whatever order versions arrived,
+/// and replay can repeat every decision. This lasts from <see cref="MvccStore.BeginCheckpoint"/> to the last slice or
+/// <see cref="MvccStore.EndCheckpoint"/>. Only one checkpoint is written at a time: beginning another one ends this
+/// one.
 /// </para>
 /// </summary>
 public sealed class MvccCheckpointCursor
@@ -21,7 +22,10 @@ public sealed class MvccCheckpointCursor
         GcThreshold = gcThreshold;
     }
 
-    /// <summary>The store's threshold when the checkpoint began. Every block contains it, and <see cref="MvccStore.LoadBlock"/> restores it.</summary>
+    /// <summary>
+    /// The store's threshold when the checkpoint began. Every block contains it, and <see cref="MvccStore.LoadBlock"/>
+    /// restores it.
+    /// </summary>
     public Timestamp GcThreshold { get; }
 
     /// <summary>The number of written blocks.</summary>

@@ -7,12 +7,14 @@ public sealed partial class MvccStore
 {
     private RecentVersions? _recent;
 
-    /// <summary>The store remembers all versions after this timestamp in the order of time; null while it does not remember any.</summary>
+    /// <summary>
+    /// The store remembers all versions after this timestamp in the order of time; null while it does not remember any.
+    /// </summary>
     public Timestamp? RecentAfter => _recent?.CompleteAfter;
 
     /// <summary>
-    /// Begins to remember added versions, so that <see cref="TryRecentChanges"/> finds them without a walk. Only a limited number is kept, and the oldest are
-    /// forgotten first.
+    /// Begins to remember added versions, so that <see cref="TryRecentChanges"/> finds them without a walk. Only a
+    /// limited number is kept, and the oldest are forgotten first.
     /// </summary>
     /// <param name="newest">At or above every version in the store.</param>
     public void RememberRecent(Timestamp newest) => _recent ??= new(newest);
@@ -25,9 +27,18 @@ public sealed partial class MvccStore
     /// <param name="end">Exclusive end, if there is one.</param>
     /// <param name="hasEnd">Whether the interval has an end.</param>
     /// <param name="selection">The selection with its time interval.</param>
-    /// <returns>False if not all versions after the selection's lower bound are remembered. Then nothing was added.</returns>
-    /// <exception cref="InvalidOperationException">The selection begins below <see cref="GcThreshold"/>. Callers must check this first.</exception>
-    public bool TryRecentChanges(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool hasEnd, ChangeSelection selection)
+    /// <returns>
+    /// False if not all versions after the selection's lower bound are remembered. Then nothing was added.
+    /// </returns>
+    /// <exception cref="InvalidOperationException">
+    /// The selection begins below <see cref="GcThreshold"/>. Callers must check this first.
+    /// </exception>
+    public bool TryRecentChanges(
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        bool hasEnd,
+        ChangeSelection selection
+    )
     {
         ArgumentNullException.ThrowIfNull(selection);
         ThrowIfCollected(selection.After);
@@ -41,14 +52,20 @@ public sealed partial class MvccStore
                 continue;
             var position = _tree.Seek(entry.Key, entry.Timestamp);
             if (!IsAt(position, entry.Key) || position.Entry.Timestamp != entry.Timestamp)
-                throw new InvalidOperationException($"The version at {new Timestamp(entry.Timestamp)} is remembered but missing in the tree, so the store is corrupt.");
+                throw new InvalidOperationException(
+                    $"The version at {new Timestamp(entry.Timestamp)} is remembered but missing in the tree, "
+                        + "so the store is corrupt."
+                );
             selection.Add(ChangeScanner.ChangeAt(_slabs, position.Leaf!, position.Index));
         }
 
         return true;
     }
 
-    /// <summary>Whether an interval of keys may have changes in a time interval. Also true if not all versions of that time are remembered.</summary>
+    /// <summary>
+    /// Whether an interval of keys may have changes in a time interval. Also true if not all versions of that time are
+    /// remembered.
+    /// </summary>
     /// <param name="start">Inclusive start; empty for the first key.</param>
     /// <param name="end">Exclusive end, if there is one.</param>
     /// <param name="hasEnd">Whether the interval has an end.</param>
@@ -56,7 +73,13 @@ public sealed partial class MvccStore
     /// <param name="upTo">Inclusive upper bound.</param>
     /// <param name="filter">Selects keys; null for all keys.</param>
     public bool MayHaveRecentChange(
-        ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool hasEnd, Timestamp after, Timestamp upTo, ChangeSelection.KeyFilter? filter)
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        bool hasEnd,
+        Timestamp after,
+        Timestamp upTo,
+        ChangeSelection.KeyFilter? filter
+    )
     {
         if (_recent is null || after < _recent.CompleteAfter)
             return true;
@@ -72,15 +95,17 @@ public sealed partial class MvccStore
     }
 
     /// <summary>
-    /// Does one part of a walk over an interval of keys, and selects the changes of a time interval. Between two parts, versions may be added above the
-    /// selection's upper bound, and garbage may be collected up to its lower bound.
+    /// Does one part of a walk over an interval of keys, and selects the changes of a time interval. Between two parts,
+    /// versions may be added above the selection's upper bound, and garbage may be collected up to its lower bound.
     /// </summary>
     /// <param name="cursor">The position of the walk.</param>
     /// <param name="end">Exclusive end, if there is one.</param>
     /// <param name="hasEnd">Whether the interval has an end.</param>
     /// <param name="selection">Receives the changes.</param>
     /// <returns>The position of the next part; null if the walk is complete.</returns>
-    /// <exception cref="InvalidOperationException">The selection begins below <see cref="GcThreshold"/>. Callers must check this first.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The selection begins below <see cref="GcThreshold"/>. Callers must check this first.
+    /// </exception>
     public ChangeCursor? Changes(ChangeCursor cursor, ReadOnlySpan<byte> end, bool hasEnd, ChangeSelection selection)
     {
         ArgumentNullException.ThrowIfNull(selection);
@@ -95,6 +120,10 @@ public sealed partial class MvccStore
         return next.Leaf is null ? null : new(next.Entry.Key(_slabs).ToArray(), new(next.Entry.Timestamp));
     }
 
-    private static bool IsWithin(ReadOnlySpan<byte> key, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool hasEnd) =>
-        key.SequenceCompareTo(start) >= 0 && (!hasEnd || key.SequenceCompareTo(end) < 0);
+    private static bool IsWithin(
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        bool hasEnd
+    ) => key.SequenceCompareTo(start) >= 0 && (!hasEnd || key.SequenceCompareTo(end) < 0);
 }

@@ -10,8 +10,9 @@ public sealed partial class MvccStore
     private const int MaxExaminedPerExport = 2048;
 
     /// <summary>
-    /// Adds one page of versions. Together, all pages answer every read from the highest lower bound of any page up to the snapshot. That also holds if the
-    /// threshold rises in the middle of a key: the next page then adds at most a version that a newer one below the threshold hides.
+    /// Adds one page of versions. Together, all pages answer every read from the highest lower bound of any page up to
+    /// the snapshot. That also holds if the threshold rises in the middle of a key: the next page then adds at most a
+    /// version that a newer one below the threshold hides.
     /// </summary>
     /// <returns>Where the next page begins; null at <paramref name="end"/>.</returns>
     internal ChangeCursor? Export(RangeExport request, byte[]? end, int maxBytes, List<MvccRow> into)
@@ -29,7 +30,11 @@ public sealed partial class MvccStore
                 break;
             if (examined == MaxExaminedPerExport || bytes >= maxBytes)
                 return new(key.ToArray(), new(entry.Timestamp));
-            if (entry.Timestamp > floor ? entry.Timestamp <= request.UpTo.Value : !request.ChangesOnly && entry.IsLiveAt(_slabs, floor))
+            if (
+                entry.Timestamp > floor
+                    ? entry.Timestamp <= request.UpTo.Value
+                    : !request.ChangesOnly && entry.IsLiveAt(_slabs, floor)
+            )
             {
                 into.Add(new(key, entry.ToVersion(_slabs)));
                 bytes += key.Length + entry.ValueLength;

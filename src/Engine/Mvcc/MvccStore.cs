@@ -4,21 +4,22 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The versions of all keys of a range: an ordered map from routing keys to version chains. It can be read at any timestamp from
-/// <see cref="GcThreshold"/> on.
+/// The versions of all keys of a range: an ordered map from routing keys to version chains. It can be read at any
+/// timestamp from <see cref="GcThreshold"/> on.
 /// <para>
-/// <b>Threads.</b> The owner synchronizes. Calls that change the store exclude all others; reads may run at the same time. Memory returned by a read
-/// is immutable and stays valid, also after the lock is released.
+/// <b>Threads.</b> The owner synchronizes. Calls that change the store exclude all others; reads may run at the same
+/// time. Memory returned by a read is immutable and stays valid, also after the lock is released.
 /// </para>
 /// <para>
-/// <b>Content.</b> The visible content depends only on the applied versions and <see cref="GcThreshold"/>. For each key it has all versions above the
-/// threshold. It also has the newest one at or below it, unless that is a tombstone or expired at the threshold. The order of versions and the
-/// progress of garbage collection are visible only in the counters. So all replicas of a range have the same content.
+/// <b>Content.</b> The visible content depends only on the applied versions and <see cref="GcThreshold"/>. For each key
+/// it has all versions above the threshold. It also has the newest one at or below it, unless that is a tombstone or
+/// expired at the threshold. The order of versions and the progress of garbage collection are visible only in the
+/// counters. So all replicas of a range have the same content.
 /// </para>
 /// <para>
-/// <b>Duties of the owner.</b> A record that is logged while the threshold is T has only versions above T. At a restart the owner loads all blocks of
-/// one checkpoint. Then it replays the log from the LSN at which that checkpoint began, including the changes of the threshold. This restores the
-/// exact content.
+/// <b>Duties of the owner.</b> A record that is logged while the threshold is T has only versions above T. At a restart
+/// the owner loads all blocks of one checkpoint. Then it replays the log from the LSN at which that checkpoint began,
+/// including the changes of the threshold. This restores the exact content.
 /// </para>
 /// </summary>
 public sealed partial class MvccStore
@@ -42,14 +43,17 @@ public sealed partial class MvccStore
     public Timestamp GcThreshold { get; private set; }
 
     /// <summary>
-    /// Versions up to this timestamp are refused, because the versions that superseded them may have been collected. At most <see cref="GcThreshold"/>.
+    /// Versions up to this timestamp are refused, because the versions that superseded them may have been collected. At
+    /// most <see cref="GcThreshold"/>.
     /// </summary>
     public Timestamp CollectedThreshold => _collector.Decided;
 
     /// <summary>The number of keys in memory, including those with only tombstones.</summary>
     public long Keys => _counters.Keys;
 
-    /// <summary>The number of keys whose newest version is not a tombstone. Expired ones count until they are collected.</summary>
+    /// <summary>
+    /// The number of keys whose newest version is not a tombstone. Expired ones count until they are collected.
+    /// </summary>
     public long LiveKeys => _counters.LiveKeys;
 
     /// <summary>The number of versions in memory, including tombstones.</summary>
@@ -58,12 +62,15 @@ public sealed partial class MvccStore
     /// <summary>Bytes of keys, each counted once, and of the values of all versions.</summary>
     public long PayloadBytes => _counters.PayloadBytes;
 
-    /// <summary>Bytes that the store has allocated, including dead and reserved ones and its structure, but not the keys of separators.</summary>
+    /// <summary>
+    /// Bytes that the store has allocated, including dead and reserved ones and its structure, but not the keys of
+    /// separators.
+    /// </summary>
     public long AllocatedBytes => _slabs.AllocatedBytes + _tree.AllocatedBytes;
 
     /// <summary>
-    /// Whether <see cref="CollectSlice"/> has work: a pass is unfinished, the threshold may have made versions unreadable, or more than a third of the slab
-    /// pages is dead.
+    /// Whether <see cref="CollectSlice"/> has work: a pass is unfinished, the threshold may have made versions
+    /// unreadable, or more than a third of the slab pages is dead.
     /// </summary>
     public bool CollectionPending => _collector.IsPending(CollectableThreshold);
 
@@ -75,8 +82,13 @@ public sealed partial class MvccStore
     /// <summary>Whether this timestamp can be read.</summary>
     public bool CanReadAt(Timestamp at) => at >= GcThreshold;
 
-    /// <summary>Returns the newest version up to <paramref name="at"/>; false if it is a tombstone or expired at <paramref name="at"/>.</summary>
-    /// <exception cref="InvalidOperationException"><see cref="CanReadAt"/> is false. Callers must check it first.</exception>
+    /// <summary>
+    /// Returns the newest version up to <paramref name="at"/>; false if it is a tombstone or expired at
+    /// <paramref name="at"/>.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="CanReadAt"/> is false. Callers must check it first.
+    /// </exception>
     public bool TryGet(ReadOnlySpan<byte> key, Timestamp at, out MvccVersion version)
     {
         ThrowIfCollected(at);
@@ -105,8 +117,13 @@ public sealed partial class MvccStore
         return false;
     }
 
-    /// <summary>Whether a commit that read at <paramref name="readTimestamp"/> conflicts with a newer version of this key (first committer wins).</summary>
-    /// <exception cref="InvalidOperationException"><see cref="CanReadAt"/> is false, so the conflicting version may have been collected.</exception>
+    /// <summary>
+    /// Whether a commit that read at <paramref name="readTimestamp"/> conflicts with a newer version of this key (first
+    /// committer wins).
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="CanReadAt"/> is false, so the conflicting version may have been collected.
+    /// </exception>
     public bool HasVersionAbove(ReadOnlySpan<byte> key, Timestamp readTimestamp)
     {
         ThrowIfCollected(readTimestamp);
@@ -115,8 +132,8 @@ public sealed partial class MvccStore
     }
 
     /// <summary>
-    /// Adds the versions of an interval of keys and a time interval, including tombstones and expired ones, ordered by key and then newest first. It examines
-    /// every version of these keys, unless the whole store has none as new.
+    /// Adds the versions of an interval of keys and a time interval, including tombstones and expired ones, ordered by
+    /// key and then newest first. It examines every version of these keys, unless the whole store has none as new.
     /// </summary>
     /// <param name="start">Inclusive start; empty for the first key.</param>
     /// <param name="end">Exclusive end, if there is one.</param>
@@ -125,7 +142,9 @@ public sealed partial class MvccStore
     /// <param name="upTo">Inclusive upper bound of the timestamps.</param>
     /// <param name="limit">The most versions to add; at least 1.</param>
     /// <param name="into">Receives the versions.</param>
-    /// <exception cref="InvalidOperationException"><see cref="CanReadAt"/> is false for <paramref name="after"/>, so versions may have been collected.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="CanReadAt"/> is false for <paramref name="after"/>, so versions may have been collected.
+    /// </exception>
     public void Changes(
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
@@ -133,7 +152,8 @@ public sealed partial class MvccStore
         Timestamp after,
         Timestamp upTo,
         int limit,
-        List<MvccRow> into)
+        List<MvccRow> into
+    )
     {
         ThrowIfCollected(after);
         if (_newest <= after.Value || (hasEnd && start.SequenceCompareTo(end) >= 0))
@@ -150,7 +170,9 @@ public sealed partial class MvccStore
                 ref var entry = ref leaf.Entries[index];
                 if (entry.Timestamp <= after.Value || entry.Timestamp > upTo.Value)
                     continue;
-                into.Add(new(_slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength), entry.ToVersion(_slabs)));
+                into.Add(
+                    new(_slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength), entry.ToVersion(_slabs))
+                );
                 if (++added == limit)
                     return;
             }
@@ -161,7 +183,9 @@ public sealed partial class MvccStore
     }
 
     /// <summary>Adds the versions of one key in a time interval, newest first.</summary>
-    /// <exception cref="InvalidOperationException"><see cref="CanReadAt"/> is false for <paramref name="after"/>, so versions may have been collected.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="CanReadAt"/> is false for <paramref name="after"/>, so versions may have been collected.
+    /// </exception>
     public void ChangesOf(ReadOnlySpan<byte> key, Timestamp after, Timestamp upTo, int limit, List<MvccVersion> into)
     {
         ThrowIfCollected(after);
@@ -183,9 +207,13 @@ public sealed partial class MvccStore
     /// <param name="limit">The most versions to add.</param>
     /// <param name="into">Receives the versions.</param>
     /// <returns>The number of added versions.</returns>
-    public int History(ReadOnlySpan<byte> key, int limit, List<MvccVersion> into) => History(key, Timestamp.Max, limit, into);
+    public int History(ReadOnlySpan<byte> key, int limit, List<MvccVersion> into) =>
+        History(key, Timestamp.Max, limit, into);
 
-    /// <summary>Does the same for the versions up to a timestamp. It must be above <see cref="GcThreshold"/>, unless nothing was ever collected.</summary>
+    /// <summary>
+    /// Does the same for the versions up to a timestamp. It must be above <see cref="GcThreshold"/>, unless nothing was
+    /// ever collected.
+    /// </summary>
     public int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into)
     {
         var added = 0;
@@ -204,8 +232,9 @@ public sealed partial class MvccStore
     }
 
     /// <summary>
-    /// Adds the visible rows of an interval of keys at a timestamp. It stops at the end of the interval or at a limit: <paramref name="limit"/>,
-    /// <paramref name="maxBytes"/> (which the last row may exceed) or <see cref="MvccLimits.MaxExaminedPerSlice"/>.
+    /// Adds the visible rows of an interval of keys at a timestamp. It stops at the end of the interval or at a limit:
+    /// <paramref name="limit"/>, <paramref name="maxBytes"/> (which the last row may exceed) or
+    /// <see cref="MvccLimits.MaxExaminedPerSlice"/>.
     /// </summary>
     /// <param name="start">Inclusive start; empty for the first key.</param>
     /// <param name="end">Exclusive end, if there is one.</param>
@@ -216,7 +245,9 @@ public sealed partial class MvccStore
     /// <param name="reverse">Whether to scan in descending order.</param>
     /// <param name="keysOnly">Whether to omit the values.</param>
     /// <param name="into">Receives the rows.</param>
-    /// <exception cref="InvalidOperationException"><see cref="CanReadAt"/> is false. Callers must check it first.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="CanReadAt"/> is false. Callers must check it first.
+    /// </exception>
     public MvccScanResult Scan(
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,
@@ -226,7 +257,8 @@ public sealed partial class MvccStore
         int maxBytes,
         bool reverse,
         bool keysOnly,
-        List<MvccRow> into)
+        List<MvccRow> into
+    )
     {
         ThrowIfCollected(at);
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
@@ -242,27 +274,42 @@ public sealed partial class MvccStore
     /// <summary>Adds a version. Idempotent. Versions may come in any order.</summary>
     /// <param name="key">At most <see cref="MvccLimits.MaxKeyBytes"/> bytes.</param>
     /// <param name="timestamp">Neither <see cref="Timestamp.Zero"/> nor <see cref="Timestamp.Max"/>.</param>
-    /// <param name="tombstone">Whether the key is deleted. A tombstone has no expiry, and its value is data of the owner about the deletion.</param>
+    /// <param name="tombstone">
+    /// Whether the key is deleted. A tombstone has no expiry, and its value is data of the owner about the deletion.
+    /// </param>
     /// <param name="expiresAt">The value is absent from this timestamp on; zero if it never expires.</param>
     /// <param name="value">At most <see cref="MvccLimits.MaxValueBytes"/> bytes. It is copied.</param>
-    /// <returns>False if nothing changed: the version already exists, a newer one at or below <see cref="GcThreshold"/> supersedes it, or it is not above
-    /// <see cref="CollectedThreshold"/>.</returns>
+    /// <returns>
+    /// False if nothing changed: the version already exists, a newer one at or below <see cref="GcThreshold"/>
+    /// supersedes it, or it is not above <see cref="CollectedThreshold"/>.
+    /// </returns>
     /// <exception cref="ArgumentException">An argument is outside its limits.</exception>
-    public bool Apply(ReadOnlySpan<byte> key, Timestamp timestamp, bool tombstone, Timestamp expiresAt, ReadOnlySpan<byte> value)
+    public bool Apply(
+        ReadOnlySpan<byte> key,
+        Timestamp timestamp,
+        bool tombstone,
+        Timestamp expiresAt,
+        ReadOnlySpan<byte> value
+    )
     {
         ThrowIfInvalid(key, timestamp, tombstone, expiresAt, value);
         _isLoading = false;
         return timestamp > CollectedThreshold && Add(key, timestamp.Value, tombstone, expiresAt.Value, value);
     }
 
-    /// <summary>Raises the threshold; a lower one is ignored. Timestamps below it can no longer be read. <see cref="CollectSlice"/> frees the memory.</summary>
+    /// <summary>
+    /// Raises the threshold; a lower one is ignored. Timestamps below it can no longer be read.
+    /// <see cref="CollectSlice"/> frees the memory.
+    /// </summary>
     public void SetGcThreshold(Timestamp threshold) => GcThreshold = Timestamp.Later(GcThreshold, threshold);
 
     /// <summary>
-    /// Does a part of the garbage collection: removes versions that cannot be read any more, and moves live bytes out of sparse pages. It never changes the
-    /// visible content.
+    /// Does a part of the garbage collection: removes versions that cannot be read any more, and moves live bytes out
+    /// of sparse pages. It never changes the visible content.
     /// </summary>
-    /// <param name="maxKeysExamined">The number of versions to examine, rounded up to whole blocks of 64; at least 1.</param>
+    /// <param name="maxKeysExamined">
+    /// The number of versions to examine, rounded up to whole blocks of 64; at least 1.
+    /// </param>
     public GcProgress CollectSlice(int maxKeysExamined)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxKeysExamined, 1);
@@ -270,25 +317,37 @@ public sealed partial class MvccStore
         return _collector.Collect(CollectableThreshold, maxKeysExamined);
     }
 
-    /// <summary>Begins a fuzzy checkpoint. The owner must remember its LSN at the same moment. A previous, unfinished checkpoint ends.</summary>
+    /// <summary>
+    /// Begins a fuzzy checkpoint. The owner must remember its LSN at the same moment. A previous, unfinished checkpoint
+    /// ends.
+    /// </summary>
     public MvccCheckpointCursor BeginCheckpoint() => _checkpoint = new(CollectedThreshold, GcThreshold);
 
-    /// <summary>Begins to copy the versions of a key and all later ones, in the form of a checkpoint. A previous, unfinished checkpoint ends.</summary>
+    /// <summary>
+    /// Begins to copy the versions of a key and all later ones, in the form of a checkpoint. A previous, unfinished
+    /// checkpoint ends.
+    /// </summary>
     /// <param name="start">The first key.</param>
     /// <param name="gcThreshold">The threshold that the copy gets. Nothing above it may have been collected.</param>
     public MvccCheckpointCursor BeginCopy(ReadOnlySpan<byte> start, Timestamp gcThreshold)
     {
         if (gcThreshold < CollectedThreshold)
-            throw new ArgumentOutOfRangeException(nameof(gcThreshold), gcThreshold, $"versions up to {CollectedThreshold} have been collected");
+            throw new ArgumentOutOfRangeException(
+                nameof(gcThreshold),
+                gcThreshold,
+                $"versions up to {CollectedThreshold} have been collected"
+            );
         return _checkpoint = new(CollectedThreshold, gcThreshold, new Separator(start.ToArray(), ulong.MaxValue));
     }
 
     /// <summary>
-    /// Removes versions of a key and all later ones, from the end of the store, because they belong to another range now. It changes visible content,
-    /// so the owner must have stopped reading these keys.
+    /// Removes versions of a key and all later ones, from the end of the store, because they belong to another range
+    /// now. It changes visible content, so the owner must have stopped reading these keys.
     /// </summary>
     /// <param name="start">The first key to remove.</param>
-    /// <param name="maxExamined">The number of versions to remove, rounded up to whole blocks of 64; at least 1.</param>
+    /// <param name="maxExamined">
+    /// The number of versions to remove, rounded up to whole blocks of 64; at least 1.
+    /// </param>
     /// <returns>Whether more remain.</returns>
     public bool RemoveSlice(ReadOnlySpan<byte> start, int maxExamined)
     {
@@ -302,7 +361,9 @@ public sealed partial class MvccStore
     /// <param name="output">Receives exactly one block.</param>
     /// <param name="maxBytes">The largest block. A single larger version gets a block of its own.</param>
     /// <returns>Whether more blocks follow. An empty store has one block, which is needed too.</returns>
-    /// <exception cref="InvalidOperationException">The checkpoint is complete, has ended, or is not the newest one.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The checkpoint is complete, has ended, or is not the newest one.
+    /// </exception>
     public bool WriteSlice(MvccCheckpointCursor cursor, IBufferWriter<byte> output, int maxBytes)
     {
         ArgumentNullException.ThrowIfNull(cursor);
@@ -310,16 +371,16 @@ public sealed partial class MvccStore
         ArgumentOutOfRangeException.ThrowIfLessThan(maxBytes, 1);
         if (!ReferenceEquals(cursor, _checkpoint))
             throw new InvalidOperationException("The checkpoint has ended.");
-        var from = cursor.Last is { } last
-            ? _tree.Seek(last.Key, last.Timestamp - 1)
-            : _tree.Seek([], ulong.MaxValue);
+        var from = cursor.Last is { } last ? _tree.Seek(last.Key, last.Timestamp - 1) : _tree.Seek([], ulong.MaxValue);
         var more = CheckpointBlockWriter.Write(_slabs, from, cursor, output, maxBytes);
         if (!more)
             EndCheckpoint(cursor);
         return more;
     }
 
-    /// <summary>Ends an unfinished checkpoint, so that the collector can continue. Does nothing if it has already ended.</summary>
+    /// <summary>
+    /// Ends an unfinished checkpoint, so that the collector can continue. Does nothing if it has already ended.
+    /// </summary>
     public void EndCheckpoint(MvccCheckpointCursor cursor)
     {
         if (ReferenceEquals(_checkpoint, cursor))
@@ -327,10 +388,12 @@ public sealed partial class MvccStore
     }
 
     /// <summary>
-    /// Loads a block of a checkpoint and its thresholds. All blocks must be loaded in the order in which they were written, into a new store, before any other
-    /// change.
+    /// Loads a block of a checkpoint and its thresholds. All blocks must be loaded in the order in which they were
+    /// written, into a new store, before any other change.
     /// </summary>
-    /// <exception cref="InvalidDataException">The block is malformed or out of order. The store is then unusable.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The block is malformed or out of order. The store is then unusable.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The store has already been changed.</exception>
     public void LoadBlock(ReadOnlySpan<byte> block)
     {
@@ -346,13 +409,21 @@ public sealed partial class MvccStore
             var position = _tree.Locate(reader.Key, reader.Timestamp.Value);
             if (position.Leaf != _tree.Last || position.Index != _tree.Last.Count)
                 throw new InvalidDataException("The versions of the block are out of order.");
-            Insert(position, reader.Key, reader.Timestamp.Value, reader.IsTombstone, reader.ExpiresAt.Value, reader.Value);
+            Insert(
+                position,
+                reader.Key,
+                reader.Timestamp.Value,
+                reader.IsTombstone,
+                reader.ExpiresAt.Value,
+                reader.Value
+            );
         }
     }
 
     /// <summary>
-    /// Returns a key that divides the store into halves of about the same size: the first key of the upper half. Null if there are fewer than two keys. Walks
-    /// over the whole index (about ten milliseconds per million versions), so call it rarely.
+    /// Returns a key that divides the store into halves of about the same size: the first key of the upper half. Null
+    /// if there are fewer than two keys. Walks over the whole index (about ten milliseconds per million versions), so
+    /// call it rarely.
     /// </summary>
     public byte[]? SplitKeyNearMiddle()
     {
@@ -363,7 +434,8 @@ public sealed partial class MvccStore
             {
                 ref var entry = ref leaf.Entries[index];
                 var isFirst = index == 0 && leaf.Previous is null;
-                var continues = !isFirst && (index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs));
+                var continues =
+                    !isFirst && (index > 0 ? leaf.ContinuesKey(_slabs, index) : leaf.ContinuesKeyOfPrevious(_slabs));
                 if (!isFirst && !continues && passed * 2 >= PayloadBytes)
                     return entry.Key(_slabs).ToArray();
                 passed += entry.ValueLength + (continues ? 0 : entry.KeyLength);
@@ -382,12 +454,19 @@ public sealed partial class MvccStore
         Timestamp timestamp,
         bool tombstone,
         Timestamp expiresAt,
-        ReadOnlySpan<byte> value)
+        ReadOnlySpan<byte> value
+    )
     {
         if (key.Length > MvccLimits.MaxKeyBytes)
-            throw new ArgumentException($"The key has {key.Length} bytes; the limit is {MvccLimits.MaxKeyBytes}.", nameof(key));
+            throw new ArgumentException(
+                $"The key has {key.Length} bytes; the limit is {MvccLimits.MaxKeyBytes}.",
+                nameof(key)
+            );
         if (value.Length > MvccLimits.MaxValueBytes)
-            throw new ArgumentException($"The value has {value.Length} bytes; the limit is {MvccLimits.MaxValueBytes}.", nameof(value));
+            throw new ArgumentException(
+                $"The value has {value.Length} bytes; the limit is {MvccLimits.MaxValueBytes}.",
+                nameof(value)
+            );
         if (timestamp.IsZero || timestamp == Timestamp.Max)
             throw new ArgumentException($"No version can have the timestamp {timestamp}.", nameof(timestamp));
         if (tombstone && !expiresAt.IsZero)
@@ -397,13 +476,17 @@ public sealed partial class MvccStore
     private void ThrowIfCollected(Timestamp at)
     {
         if (at < GcThreshold)
-            throw new InvalidOperationException($"Timestamp {at} is below the GC threshold {GcThreshold}; check CanReadAt first.");
+            throw new InvalidOperationException(
+                $"Timestamp {at} is below the GC threshold {GcThreshold}; check CanReadAt first."
+            );
     }
 
-    private bool IsAt(TreePosition position, ReadOnlySpan<byte> key) => position.Leaf is { } leaf && leaf.HasKey(_slabs, position.Index, key);
+    private bool IsAt(TreePosition position, ReadOnlySpan<byte> key) =>
+        position.Leaf is { } leaf && leaf.HasKey(_slabs, position.Index, key);
 
     // Only needed for the newest version at or below the threshold. All versions above it are visible.
-    private bool IsVisible(in VersionEntry entry) => entry.Timestamp > GcThreshold.Value || entry.IsLiveAt(_slabs, GcThreshold.Value);
+    private bool IsVisible(in VersionEntry entry) =>
+        entry.Timestamp > GcThreshold.Value || entry.IsLiveAt(_slabs, GcThreshold.Value);
 
     private bool Add(ReadOnlySpan<byte> key, ulong timestamp, bool tombstone, ulong expiresAt, ReadOnlySpan<byte> value)
     {
@@ -411,17 +494,32 @@ public sealed partial class MvccStore
         var (leaf, index) = position;
         if (index < leaf!.Count && leaf.Entries[index].Timestamp == timestamp && leaf.HasRoutedKey(_slabs, index, key))
             return false;
-        if (timestamp <= GcThreshold.Value && TryNewer(position, key, out var newer) && newer.Entry.Timestamp <= GcThreshold.Value)
+        if (
+            timestamp <= GcThreshold.Value
+            && TryNewer(position, key, out var newer)
+            && newer.Entry.Timestamp <= GcThreshold.Value
+        )
             return false;
         Insert(position, key, timestamp, tombstone, expiresAt, value);
         _recent?.Add(key, timestamp);
         return true;
     }
 
-    private void Insert(TreePosition position, ReadOnlySpan<byte> key, ulong timestamp, bool tombstone, ulong expiresAt, ReadOnlySpan<byte> value)
+    private void Insert(
+        TreePosition position,
+        ReadOnlySpan<byte> key,
+        ulong timestamp,
+        bool tombstone,
+        ulong expiresAt,
+        ReadOnlySpan<byte> value
+    )
     {
         _newest = Math.Max(_newest, timestamp);
-        var entry = new VersionEntry { Timestamp = timestamp, Flags = tombstone ? VersionFlags.Tombstone : VersionFlags.None };
+        var entry = new VersionEntry
+        {
+            Timestamp = timestamp,
+            Flags = tombstone ? VersionFlags.Tombstone : VersionFlags.None,
+        };
         var hasOlder = TryOlder(position, key, out var older);
         var hasNewer = TryNewer(position, key, out var newer);
         if (hasOlder)

@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The key prefixes of a block, stored within the block object, and the search in them. The search counts the smaller prefixes with vector instructions, which
-/// read the eight cache lines in parallel. A binary search would read three of them one after the other, and mispredict half of its branches.
+/// The key prefixes of a block, stored within the block object, and the search in them. The search counts the smaller
+/// prefixes with vector instructions, which read the eight cache lines in parallel. A binary search would read three of
+/// them one after the other, and mispredict half of its branches.
 /// </summary>
 [InlineArray(Capacity)]
 internal struct PrefixSlots
@@ -15,7 +16,10 @@ internal struct PrefixSlots
 
     private ulong _first;
 
-    /// <summary>Returns how many of the first <paramref name="count"/> prefixes are less than <paramref name="target"/>. The prefixes must be ascending.</summary>
+    /// <summary>
+    /// Returns how many of the first <paramref name="count"/> prefixes are less than <paramref name="target"/>. The
+    /// prefixes must be ascending.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public readonly int CountLess(int count, ulong target)
     {
@@ -33,6 +37,10 @@ internal struct PrefixSlots
         return less;
     }
 
-    /// <summary>Returns how many of the first <paramref name="count"/> prefixes are at most <paramref name="target"/>. The prefixes must be ascending.</summary>
-    public readonly int CountLessOrEqual(int count, ulong target) => target == ulong.MaxValue ? count : CountLess(count, target + 1);
+    /// <summary>
+    /// Returns how many of the first <paramref name="count"/> prefixes are at most <paramref name="target"/>. The
+    /// prefixes must be ascending.
+    /// </summary>
+    public readonly int CountLessOrEqual(int count, ulong target) =>
+        target == ulong.MaxValue ? count : CountLess(count, target + 1);
 }

@@ -3,8 +3,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The recently written keys, ordered by timestamp and then by key. So changes after a recent timestamp are found without a walk over the tree. Versions arrive
-/// almost in the order of their timestamps, so inserts happen at or near the end. Beyond a limit the oldest are forgotten first.
+/// The recently written keys, ordered by timestamp and then by key. So changes after a recent timestamp are found
+/// without a walk over the tree. Versions arrive almost in the order of their timestamps, so inserts happen at or near
+/// the end. Beyond a limit the oldest are forgotten first.
 /// </summary>
 internal sealed class RecentVersions(Timestamp completeAfter)
 {
@@ -40,8 +41,8 @@ internal sealed class RecentVersions(Timestamp completeAfter)
     }
 
     /// <summary>
-    /// Returns the remembered versions above <paramref name="after"/>, in order. They are complete if <paramref name="after"/> is not below
-    /// <see cref="CompleteAfter"/>.
+    /// Returns the remembered versions above <paramref name="after"/>, in order. They are complete if
+    /// <paramref name="after"/> is not below <see cref="CompleteAfter"/>.
     /// </summary>
     public ReadOnlySpan<Entry> After(Timestamp after)
     {

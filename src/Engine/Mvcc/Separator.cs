@@ -1,11 +1,13 @@
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// A place in the order of versions, which are ordered by key and then newest first. In a <see cref="BranchBlock"/> everything to the left is before it, and
-/// everything to the right is at or after it.
+/// A place in the order of versions, which are ordered by key and then newest first. In a <see cref="BranchBlock"/>
+/// everything to the left is before it, and everything to the right is at or after it.
 /// </summary>
 /// <param name="Key">The shortest part of a key that separates left from right. Never changes.</param>
-/// <param name="Timestamp"><see cref="ulong.MaxValue"/>, which is before every version of the key, unless the place is within a version chain.</param>
+/// <param name="Timestamp">
+/// <see cref="ulong.MaxValue"/>, which is before every version of the key, unless the place is within a version chain.
+/// </param>
 internal sealed record Separator(byte[] Key, ulong Timestamp)
 {
     /// <summary>Negative if this place is before the given one.</summary>
@@ -24,7 +26,9 @@ internal sealed record Separator(byte[] Key, ulong Timestamp)
             : new Separator(right[..(common + 1)].ToArray(), ulong.MaxValue);
     }
 
-    /// <summary>Returns how many leading bytes all keys between two separators share. Zero if one side has no separator.</summary>
+    /// <summary>
+    /// Returns how many leading bytes all keys between two separators share. Zero if one side has no separator.
+    /// </summary>
     public static int SharedBytes(Separator? low, Separator? high) =>
         low is null || high is null ? 0 : low.Key.AsSpan().CommonPrefixLength(high.Key);
 }

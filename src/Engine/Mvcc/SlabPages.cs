@@ -4,19 +4,25 @@ using System.Runtime.CompilerServices;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// Append-only memory for the bytes of keys or values. Written bytes never change and are never overwritten, so returned memory stays valid while it is
-/// referenced. Dropping a page removes only this object's reference, and the runtime frees the array after its last reader.
+/// Append-only memory for the bytes of keys or values. Written bytes never change and are never overwritten, so
+/// returned memory stays valid while it is referenced. Dropping a page removes only this object's reference, and the
+/// runtime frees the array after its last reader.
 /// <para>
-/// Each page counts its live bytes. A page without live bytes is dropped at once. <see cref="MarkSparsePages"/> marks pages with few live bytes, which the
-/// collector then copies elsewhere. Pages grow with the store, so a small range needs only a few KiB. A large allocation gets an array of its own.
+/// Each page counts its live bytes. A page without live bytes is dropped at once. <see cref="MarkSparsePages"/> marks
+/// pages with few live bytes, which the collector then copies elsewhere. Pages grow with the store, so a small range
+/// needs only a few KiB. A large allocation gets an array of its own.
 /// </para>
 /// </summary>
 internal sealed class SlabPages
 {
-    /// <summary>The page size of a large store. Such arrays are in the large object heap, so the runtime never copies them.</summary>
+    /// <summary>
+    /// The page size of a large store. Such arrays are in the large object heap, so the runtime never copies them.
+    /// </summary>
     public const int MaxPageBytes = 128 * 1024;
 
-    /// <summary>Larger allocations get an array of their own. So at most an eighth of a page stays unused at its end.</summary>
+    /// <summary>
+    /// Larger allocations get an array of their own. So at most an eighth of a page stays unused at its end.
+    /// </summary>
     public const int OwnArrayBytes = MaxPageBytes / 8;
 
     /// <summary>With fewer dead bytes a pass is not worth its cost.</summary>
@@ -29,7 +35,11 @@ internal sealed class SlabPages
     private const int ArrayOverheadBytes = 24;
 
     // Slot 0 represents "no bytes" and is never released.
-    private byte[][] _pages = [[], .. new byte[3][]];
+    private byte[][] _pages =
+    [
+        [],
+        .. new byte[3][],
+    ];
     private int[] _live = new int[4];
     private bool[] _sparse = new bool[4];
     private readonly Stack<int> _freeSlots = new();
@@ -104,7 +114,9 @@ internal sealed class SlabPages
         return _pages[page].AsSpan(offset, length);
     }
 
-    /// <summary>Releases bytes to which no entry refers any more. Drops the page if they were its last live bytes.</summary>
+    /// <summary>
+    /// Releases bytes to which no entry refers any more. Drops the page if they were its last live bytes.
+    /// </summary>
     public void Release(int page, int length)
     {
         if (length == 0)

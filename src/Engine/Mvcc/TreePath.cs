@@ -3,7 +3,9 @@ namespace GrainDb.Engine.Mvcc;
 /// <summary>The branches from the root to a leaf, and the index of the chosen child in each.</summary>
 internal sealed class TreePath
 {
-    /// <summary>The most levels of branches. With at least 16 children each, no memory is large enough for more.</summary>
+    /// <summary>
+    /// The most levels of branches. With at least 16 children each, no memory is large enough for more.
+    /// </summary>
     public const int MaxDepth = 16;
 
     public readonly BranchBlock[] Branches = new BranchBlock[MaxDepth];
@@ -22,7 +24,10 @@ internal sealed class TreePath
         Indexes[Depth++] = index;
     }
 
-    /// <summary>Returns the separator before child <paramref name="index"/> of the branch at <paramref name="level"/>; null at the left edge of the tree.</summary>
+    /// <summary>
+    /// Returns the separator before child <paramref name="index"/> of the branch at <paramref name="level"/>; null at
+    /// the left edge of the tree.
+    /// </summary>
     public Separator? LowFence(int level, int index)
     {
         for (; level >= 0; level--)
@@ -35,7 +40,10 @@ internal sealed class TreePath
         return null;
     }
 
-    /// <summary>Returns the separator after child <paramref name="index"/> of the branch at <paramref name="level"/>; null at the right edge of the tree.</summary>
+    /// <summary>
+    /// Returns the separator after child <paramref name="index"/> of the branch at <paramref name="level"/>; null at
+    /// the right edge of the tree.
+    /// </summary>
     public Separator? HighFence(int level, int index)
     {
         for (; level >= 0; level--)

@@ -20,7 +20,9 @@ internal static class Varint
         return length;
     }
 
-    /// <summary>Reads a number, and moves <paramref name="source"/> after it. False if the number is truncated or too long.</summary>
+    /// <summary>
+    /// Reads a number, and moves <paramref name="source"/> after it. False if the number is truncated or too long.
+    /// </summary>
     public static bool TryRead(ref ReadOnlySpan<byte> source, out ulong value)
     {
         value = 0;
@@ -40,7 +42,10 @@ internal static class Varint
         return false;
     }
 
-    /// <summary>Returns the difference of two numbers modulo 2^64, encoded so that small differences of either sign give small results.</summary>
+    /// <summary>
+    /// Returns the difference of two numbers modulo 2^64, encoded so that small differences of either sign give small
+    /// results.
+    /// </summary>
     public static ulong Difference(ulong value, ulong from)
     {
         var difference = unchecked((long)(value - from));

@@ -3,17 +3,20 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// Removes the versions that the GC threshold has made unreadable, and moves live bytes out of sparse slab pages, in slices.
+/// Removes the versions that the GC threshold has made unreadable, and moves live bytes out of sparse slab pages, in
+/// slices.
 /// <para>
-/// The sweep goes from the end of the tree to its start, so it reaches the oldest version of a key first. It removes a version at or below the threshold if
-/// there is a newer one at or below it, or if the version is a tombstone or expired at the threshold. In the second case all older versions have already been
-/// removed. So no old version can reappear, wherever a slice, a checkpoint or a crash interrupts the sweep. Each decision needs only the version and its newer
-/// neighbour.
+/// The sweep goes from the end of the tree to its start, so it reaches the oldest version of a key first. It removes a
+/// version at or below the threshold if there is a newer one at or below it, or if the version is a tombstone or
+/// expired at the threshold. In the second case all older versions have already been removed. So no old version can
+/// reappear, wherever a slice, a checkpoint or a crash interrupts the sweep. Each decision needs only the version and
+/// its newer neighbour.
 /// </para>
 /// <para>
-/// <see cref="Decided"/> is the threshold of the newest pass. Versions up to it may have been removed, so new versions there are refused. Above it, every
-/// applied version still exists, unless a newer one at or below the store's threshold supersedes it. While a checkpoint is written, <see cref="Decided"/> does
-/// not change (see <see cref="MvccCheckpointCursor"/>).
+/// <see cref="Decided"/> is the threshold of the newest pass. Versions up to it may have been removed, so new versions
+/// there are refused. Above it, every applied version still exists, unless a newer one at or below the store's
+/// threshold supersedes it. While a checkpoint is written, <see cref="Decided"/> does not change (see
+/// <see cref="MvccCheckpointCursor"/>).
 /// </para>
 /// </summary>
 internal sealed class VersionCollector
@@ -41,7 +44,10 @@ internal sealed class VersionCollector
     public bool IsPending(Timestamp threshold) =>
         _passRunning || _slabs.EvacuationDue || (threshold > Decided && _counters.MayHoldGarbage);
 
-    /// <summary>Runs a slice of whole leaves, until <paramref name="maxExamined"/> versions are examined or the pass is complete.</summary>
+    /// <summary>
+    /// Runs a slice of whole leaves, until <paramref name="maxExamined"/> versions are examined or the pass is
+    /// complete.
+    /// </summary>
     public GcProgress Collect(Timestamp threshold, int maxExamined)
     {
         if (!_passRunning)
@@ -72,17 +78,23 @@ internal sealed class VersionCollector
         return slice;
     }
 
-    /// <summary>Removes all versions from a key on, in slices of whole leaves from the end. A pass of the collection may be under way.</summary>
+    /// <summary>
+    /// Removes all versions from a key on, in slices of whole leaves from the end. A pass of the collection may be
+    /// under way.
+    /// </summary>
     /// <returns>Whether more remain.</returns>
     public bool RemoveFrom(ReadOnlySpan<byte> start, int maxExamined)
     {
-        for (var examined = 0; examined < maxExamined;)
+        for (var examined = 0; examined < maxExamined; )
         {
             var leaf = _tree.LeafBefore(bound: null, out _);
             var index = leaf.Count - 1;
             for (; index >= 0 && leaf.Entries[index].Key(_slabs).SequenceCompareTo(start) >= 0; index--)
             {
-                var newer = index > 0 ? new TreePosition(leaf, index - 1) : new TreePosition(leaf.Previous, (leaf.Previous?.Count ?? 0) - 1);
+                var newer =
+                    index > 0
+                        ? new TreePosition(leaf, index - 1)
+                        : new TreePosition(leaf.Previous, (leaf.Previous?.Count ?? 0) - 1);
                 Remove(leaf.Entries[index], Neighbour(newer), older: null, slice: default);
             }
 
@@ -106,7 +118,10 @@ internal sealed class VersionCollector
         var (olderLeaf, older) = (leaf.Next, 0);
         for (var index = leaf.Count - 1; index >= 0; index--)
         {
-            var newer = index > 0 ? new TreePosition(leaf, index - 1) : new TreePosition(leaf.Previous, (leaf.Previous?.Count ?? 0) - 1);
+            var newer =
+                index > 0
+                    ? new TreePosition(leaf, index - 1)
+                    : new TreePosition(leaf.Previous, (leaf.Previous?.Count ?? 0) - 1);
             if (IsGarbage(leaf, index, newer))
             {
                 slice = Remove(leaf.Entries[index], Neighbour(newer), Neighbour(new(olderLeaf, older)), slice);
@@ -114,7 +129,10 @@ internal sealed class VersionCollector
             }
 
             if (_slabs.HasSparsePages)
-                slice = slice with { MovedBytes = slice.MovedBytes + Move(ref leaf.Entries[index], newer, new(olderLeaf, older)) };
+                slice = slice with
+                {
+                    MovedBytes = slice.MovedBytes + Move(ref leaf.Entries[index], newer, new(olderLeaf, older)),
+                };
             keep |= 1UL << index;
             (olderLeaf, older) = (leaf, index);
         }
@@ -144,7 +162,8 @@ internal sealed class VersionCollector
         _slabs.Values.Release(entry.ValuePage, entry.StoredValueBytes);
 
         var keyIsShared = (newer is { } n && n.SharesKeyWith(entry)) || (older is { } o && o.SharesKeyWith(entry));
-        var keyRemains = keyIsShared
+        var keyRemains =
+            keyIsShared
             || (newer is { } n2 && LeafBlock.SameKey(_slabs, n2, entry))
             || (older is { } o2 && LeafBlock.SameKey(_slabs, o2, entry));
         if (!keyIsShared)
@@ -178,8 +197,9 @@ internal sealed class VersionCollector
             moved += length;
         }
 
-        // Versions that share their key's bytes must stay neighbours, so bytes that an older version still shares are not moved. Normally this does
-        // not happen: the sweep has already moved all older versions, and later ones share with those. But a mistake here would free bytes in use.
+        // Versions that share their key's bytes must stay neighbours, so bytes that an older version still shares are
+        // not moved. Normally this does not happen: the sweep has already moved all older versions, and later ones
+        // share with those. But a mistake here would free bytes in use.
         if (!_slabs.Keys.IsSparse(entry.KeyPage) || (older.Leaf is not null && older.Entry.SharesKeyWith(entry)))
             return moved;
 

@@ -13,7 +13,9 @@ internal sealed class VersionCounters
     /// <summary>Whether a pass of the collector might remove anything.</summary>
     public bool MayHoldGarbage => Versions > Keys || Tombstones > 0 || Expiring > 0;
 
-    /// <summary>Counts an added or, with <paramref name="sign"/> -1, a removed version. The caller counts the key.</summary>
+    /// <summary>
+    /// Counts an added or, with <paramref name="sign"/> -1, a removed version. The caller counts the key.
+    /// </summary>
     public void CountVersion(in VersionEntry entry, int sign)
     {
         Versions += sign;

@@ -19,9 +19,9 @@ internal enum VersionFlags : byte
 }
 
 /// <summary>
-/// A version in a <see cref="LeafBlock"/>: 32 bytes without references, so that millions of them cost the runtime's garbage collector nothing. The bytes of key
-/// and value are in <see cref="VersionSlabs"/>. Neighbouring versions of a key share its bytes. They always stay neighbours, so the last user of the bytes can
-/// be found.
+/// A version in a <see cref="LeafBlock"/>: 32 bytes without references, so that millions of them cost the runtime's
+/// garbage collector nothing. The bytes of key and value are in <see cref="VersionSlabs"/>. Neighbouring versions of a
+/// key share its bytes. They always stay neighbours, so the last user of the bytes can be found.
 /// </summary>
 internal struct VersionEntry
 {
@@ -47,26 +47,35 @@ internal struct VersionEntry
     public readonly int StoredValueBytes => Expires ? ValueLength + ExpiryBytes : ValueLength;
 
     /// <summary>Whether both entries refer to the same bytes for their keys.</summary>
-    public readonly bool SharesKeyWith(in VersionEntry other) => KeyPage == other.KeyPage && KeyOffset == other.KeyOffset;
+    public readonly bool SharesKeyWith(in VersionEntry other) =>
+        KeyPage == other.KeyPage && KeyOffset == other.KeyOffset;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public readonly ReadOnlySpan<byte> Key(VersionSlabs slabs) => slabs.Keys.Span(KeyPage, KeyOffset, KeyLength);
 
     /// <summary>Returns the expiry; zero if there is none.</summary>
-    public readonly ulong ExpiresAt(VersionSlabs slabs) => Expires
-        ? BinaryPrimitives.ReadUInt64LittleEndian(slabs.Values.Span(ValuePage, ValueOffset - ExpiryBytes, ExpiryBytes))
-        : 0;
+    public readonly ulong ExpiresAt(VersionSlabs slabs) =>
+        Expires
+            ? BinaryPrimitives.ReadUInt64LittleEndian(
+                slabs.Values.Span(ValuePage, ValueOffset - ExpiryBytes, ExpiryBytes)
+            )
+            : 0;
 
-    /// <summary>Whether a reader at <paramref name="at"/> finds a value in this version, if it is the newest one up to that time.</summary>
+    /// <summary>
+    /// Whether a reader at <paramref name="at"/> finds a value in this version, if it is the newest one up to that
+    /// time.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public readonly bool IsLiveAt(VersionSlabs slabs, ulong at) =>
         Flags == VersionFlags.None || (!IsTombstone && ExpiresAt(slabs) > at);
 
-    public readonly MvccVersion ToVersion(VersionSlabs slabs) => new(
-        new Timestamp(Timestamp),
-        IsTombstone,
-        new Timestamp(ExpiresAt(slabs)),
-        slabs.Values.Memory(ValuePage, ValueOffset, ValueLength));
+    public readonly MvccVersion ToVersion(VersionSlabs slabs) =>
+        new(
+            new Timestamp(Timestamp),
+            IsTombstone,
+            new Timestamp(ExpiresAt(slabs)),
+            slabs.Values.Memory(ValuePage, ValueOffset, ValueLength)
+        );
 
     public void StoreKey(VersionSlabs slabs, ReadOnlySpan<byte> key)
     {

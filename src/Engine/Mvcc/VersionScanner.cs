@@ -4,7 +4,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// One slice of a scan over the tree. Its cost depends on the number of keys and not on their versions, because it uses a search to skip long version chains.
+/// One slice of a scan over the tree. Its cost depends on the number of keys and not on their versions, because it uses
+/// a search to skip long version chains.
 /// </summary>
 internal ref struct VersionScanner
 {
@@ -22,7 +23,15 @@ internal ref struct VersionScanner
     private long _bytes;
     private int _examined;
 
-    public VersionScanner(VersionSlabs slabs, VersionTree tree, ulong at, int limit, int maxBytes, bool keysOnly, List<MvccRow> into)
+    public VersionScanner(
+        VersionSlabs slabs,
+        VersionTree tree,
+        ulong at,
+        int limit,
+        int maxBytes,
+        bool keysOnly,
+        List<MvccRow> into
+    )
     {
         _slabs = slabs;
         _tree = tree;
@@ -33,9 +42,13 @@ internal ref struct VersionScanner
         _into = into;
     }
 
-    private readonly bool IsFull => _rows >= _limit || _bytes >= _maxBytes || _examined >= MvccLimits.MaxExaminedPerSlice;
+    private readonly bool IsFull =>
+        _rows >= _limit || _bytes >= _maxBytes || _examined >= MvccLimits.MaxExaminedPerSlice;
 
-    /// <summary>Scans in ascending order from <paramref name="from"/>, which must be the first version of a key, to before <paramref name="to"/>.</summary>
+    /// <summary>
+    /// Scans in ascending order from <paramref name="from"/>, which must be the first version of a key, to before
+    /// <paramref name="to"/>.
+    /// </summary>
     public MvccScanResult Forward(TreePosition from, TreePosition to)
     {
         var (leaf, index) = from;
@@ -86,10 +99,16 @@ internal ref struct VersionScanner
             index = 0;
         }
 
-        return Result([]) with { ResumeKey = null };
+        return Result([]) with
+        {
+            ResumeKey = null,
+        };
     }
 
-    /// <summary>Scans in descending order from before <paramref name="to"/> to <paramref name="from"/>. Both must be the first version of a key or the end.</summary>
+    /// <summary>
+    /// Scans in descending order from before <paramref name="to"/> to <paramref name="from"/>. Both must be the first
+    /// version of a key or the end.
+    /// </summary>
     public MvccScanResult Reverse(TreePosition from, TreePosition to)
     {
         var position = to;
@@ -100,7 +119,10 @@ internal ref struct VersionScanner
             position = ReverseKey(Before(position));
         }
 
-        return Result([]) with { ResumeKey = null };
+        return Result([]) with
+        {
+            ResumeKey = null,
+        };
     }
 
     // Begins at the oldest version of a key, adds the key's row if it is visible, and returns its newest version.
@@ -132,9 +154,10 @@ internal ref struct VersionScanner
         return position;
     }
 
-    private readonly bool ContinuesKey(TreePosition position) => position.Index > 0
-        ? position.Leaf!.ContinuesKey(_slabs, position.Index)
-        : position.Leaf!.ContinuesKeyOfPrevious(_slabs);
+    private readonly bool ContinuesKey(TreePosition position) =>
+        position.Index > 0
+            ? position.Leaf!.ContinuesKey(_slabs, position.Index)
+            : position.Leaf!.ContinuesKeyOfPrevious(_slabs);
 
     private readonly TreePosition Before(TreePosition position)
     {
@@ -153,7 +176,9 @@ internal ref struct VersionScanner
         var key = _slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength);
         if (_keysOnly)
         {
-            _into.Add(new(key, new(new Timestamp(entry.Timestamp), false, new Timestamp(entry.ExpiresAt(_slabs)), default)));
+            _into.Add(
+                new(key, new(new Timestamp(entry.Timestamp), false, new Timestamp(entry.ExpiresAt(_slabs)), default))
+            );
             return;
         }
 
@@ -161,5 +186,6 @@ internal ref struct VersionScanner
         _into.Add(new(key, entry.ToVersion(_slabs)));
     }
 
-    private readonly MvccScanResult Result(ReadOnlySpan<byte> resumeKey) => new(resumeKey.ToArray(), _rows, _bytes, _examined);
+    private readonly MvccScanResult Result(ReadOnlySpan<byte> resumeKey) =>
+        new(resumeKey.ToArray(), _rows, _bytes, _examined);
 }

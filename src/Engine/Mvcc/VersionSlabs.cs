@@ -1,8 +1,8 @@
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// The bytes of a store. Keys and values have separate pages. Searches read only keys, which are short and so stay dense in the caches. And a page of
-/// overwritten values can be freed at once, because no keys hold it.
+/// The bytes of a store. Keys and values have separate pages. Searches read only keys, which are short and so stay
+/// dense in the caches. And a page of overwritten values can be freed at once, because no keys hold it.
 /// </summary>
 internal sealed class VersionSlabs
 {

@@ -1,13 +1,15 @@
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// A B+tree whose entries are versions, ordered by key and then newest first. The versions of a key are neighbouring entries. So even a long version chain is
-/// searched in logarithmic time and collected in limited slices. Leaves are linked in both directions, and branches have the shortest possible separators.
-/// Sources: Bayer and Unterauer, "Prefix B-Trees" (1977); Graefe, "Modern B-Tree Techniques" (2011).
+/// A B+tree whose entries are versions, ordered by key and then newest first. The versions of a key are neighbouring
+/// entries. So even a long version chain is searched in logarithmic time and collected in limited slices. Leaves are
+/// linked in both directions, and branches have the shortest possible separators. Sources: Bayer and Unterauer, "Prefix
+/// B-Trees" (1977); Graefe, "Modern B-Tree Techniques" (2011).
 /// </summary>
 internal sealed class VersionTree
 {
-    // Two neighbouring leaves are joined if they have at most so many entries together. The rest stays free for inserts.
+    // Two neighbouring leaves are joined if they have at most so many entries together. The rest stays free for
+    // inserts.
     private const int JoinLeavesUpTo = LeafBlock.Capacity * 3 / 4;
 
     private readonly VersionSlabs _slabs;
@@ -44,8 +46,8 @@ internal sealed class VersionTree
     }
 
     /// <summary>
-    /// Returns the place of a version: its leaf, and the index of the leaf's first entry that is not before the version, or the leaf's count. It can be passed
-    /// to <see cref="Insert"/> until the tree changes.
+    /// Returns the place of a version: its leaf, and the index of the leaf's first entry that is not before the
+    /// version, or the leaf's count. It can be passed to <see cref="Insert"/> until the tree changes.
     /// </summary>
     public TreePosition Locate(ReadOnlySpan<byte> key, ulong timestamp)
     {
@@ -71,8 +73,9 @@ internal sealed class VersionTree
     }
 
     /// <summary>
-    /// Returns the last leaf that can contain anything before <paramref name="bound"/>; null stands for the end. <paramref name="lowFence"/> is the separator
-    /// before that leaf, null for the first one, and the bound for the next call. For sweeps from the end to the start.
+    /// Returns the last leaf that can contain anything before <paramref name="bound"/>; null stands for the end.
+    /// <paramref name="lowFence"/> is the separator before that leaf, null for the first one, and the bound for the
+    /// next call. For sweeps from the end to the start.
     /// </summary>
     public LeafBlock LeafBefore(Separator? bound, out Separator? lowFence)
     {
@@ -91,7 +94,8 @@ internal sealed class VersionTree
     }
 
     /// <summary>
-    /// Removes entries from the leaf that the last call of <see cref="LeafBefore"/> returned. If few entries remain, joins the leaf with a neighbour.
+    /// Removes entries from the leaf that the last call of <see cref="LeafBefore"/> returned. If few entries remain,
+    /// joins the leaf with a neighbour.
     /// </summary>
     public void Keep(LeafBlock leaf, ulong bits)
     {
@@ -183,8 +187,18 @@ internal sealed class VersionTree
             return;
         }
 
-        TreeBlock[] children = [.. branch.Children[..(index + 1)], child, .. branch.Children[(index + 1)..branch.Count]];
-        Separator[] separators = [.. branch.Separators[..index], separator, .. branch.Separators[index..(branch.Count - 1)]];
+        TreeBlock[] children =
+        [
+            .. branch.Children[..(index + 1)],
+            child,
+            .. branch.Children[(index + 1)..branch.Count],
+        ];
+        Separator[] separators =
+        [
+            .. branch.Separators[..index],
+            separator,
+            .. branch.Separators[index..(branch.Count - 1)],
+        ];
         var low = level == 0 ? null : _path.LowFence(level - 1, _path.Indexes[level - 1]);
         var high = level == 0 ? null : _path.HighFence(level - 1, _path.Indexes[level - 1]);
         var right = new BranchBlock();
@@ -196,7 +210,9 @@ internal sealed class VersionTree
     private void GrowRoot(Separator separator, TreeBlock child)
     {
         if (_height == TreePath.MaxDepth)
-            throw new InvalidOperationException($"The tree has more than {TreePath.MaxDepth} levels, so it is corrupt.");
+            throw new InvalidOperationException(
+                $"The tree has more than {TreePath.MaxDepth} levels, so it is corrupt."
+            );
         var root = new BranchBlock();
         root.Fill([_root, child], [separator], skip: 0);
         _root = root;
@@ -211,7 +227,8 @@ internal sealed class VersionTree
         BranchBlock left,
         BranchBlock right,
         Separator? low,
-        Separator? high)
+        Separator? high
+    )
     {
         var half = children.Length / 2;
         var middle = separators[half - 1];

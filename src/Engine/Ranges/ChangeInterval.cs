@@ -27,12 +27,15 @@ internal sealed class ChangeInterval
     /// <summary>The exclusive end; null for none.</summary>
     public byte[]? End { get; }
 
-    public ChangeSelection Select(Timestamp after, Timestamp upTo) => new(after, upTo, _request.MaxChanges, _request.MaxBytes, _filter);
+    public ChangeSelection Select(Timestamp after, Timestamp upTo) =>
+        new(after, upTo, _request.MaxChanges, _request.MaxBytes, _filter);
 
     /// <summary>Whether the interval may have changes in a time interval.</summary>
-    public bool MayHaveChange(MvccStore store, Timestamp after, Timestamp upTo) => store.MayHaveRecentChange(Start, End, End is not null, after, upTo, _filter);
+    public bool MayHaveChange(MvccStore store, Timestamp after, Timestamp upTo) =>
+        store.MayHaveRecentChange(Start, End, End is not null, after, upTo, _filter);
 
     /// <summary>Adds the changes that the store remembers.</summary>
     /// <returns>False if the store no longer remembers all of them.</returns>
-    public bool TryAddRecent(MvccStore store, ChangeSelection into) => store.TryRecentChanges(Start, End, End is not null, into);
+    public bool TryAddRecent(MvccStore store, ChangeSelection into) =>
+        store.TryRecentChanges(Start, End, End is not null, into);
 }

@@ -3,9 +3,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Protects the versions that connected feeds have not delivered yet from garbage collection. A protection ends unless the feed renews it with its next
-/// request. None delays garbage collection for longer than <see cref="MaxHeldBack"/>: a slower reader is told that its position no longer exists. Protections
-/// are lost with the leader. The feed's next request to the new leader restores them before that one collects anything. Guarded by the replica's gate.
+/// Protects the versions that connected feeds have not delivered yet from garbage collection. A protection ends unless
+/// the feed renews it with its next request. None delays garbage collection for longer than <see cref="MaxHeldBack"/>:
+/// a slower reader is told that its position no longer exists. Protections are lost with the leader. The feed's next
+/// request to the new leader restores them before that one collects anything. Guarded by the replica's gate.
 /// </summary>
 internal sealed class ChangeProtections(TimeProvider time)
 {

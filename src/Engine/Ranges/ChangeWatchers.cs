@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The requests that wait for a change in a range. Only changes of its own keys wake a watcher, and it misses none: when versions become complete, they are
-/// compared once with the keys of each watcher. Guarded by the replica's gate, except for the tasks of the watchers.
+/// The requests that wait for a change in a range. Only changes of its own keys wake a watcher, and it misses none:
+/// when versions become complete, they are compared once with the keys of each watcher. Guarded by the replica's gate,
+/// except for the tasks of the watchers.
 /// </summary>
 internal sealed class ChangeWatchers
 {
@@ -14,15 +15,21 @@ internal sealed class ChangeWatchers
 
     private readonly HashSet<Watcher> _watchers = [];
 
-    /// <summary>A waiting request. Its task completes when the request must look again. The result says whether it may wait once more.</summary>
-    internal sealed class Watcher(ChangeInterval interval, Timestamp seen, Timestamp atLeast, long until) : TaskCompletionSource<bool>
+    /// <summary>
+    /// A waiting request. Its task completes when the request must look again. The result says whether it may wait once
+    /// more.
+    /// </summary>
+    internal sealed class Watcher(ChangeInterval interval, Timestamp seen, Timestamp atLeast, long until)
+        : TaskCompletionSource<bool>
     {
         public ChangeInterval Interval { get; } = interval;
 
         /// <summary>The request knows all changes of its interval up to this timestamp.</summary>
         public Timestamp Seen { get; set; } = seen;
 
-        /// <summary>If the range is complete up to this timestamp, the request gets an answer even without changes.</summary>
+        /// <summary>
+        /// If the range is complete up to this timestamp, the request gets an answer even without changes.
+        /// </summary>
         public Timestamp AtLeast { get; } = atLeast;
 
         /// <summary>The end of the waiting, by the monotonic clock.</summary>
@@ -69,7 +76,8 @@ internal sealed class ChangeWatchers
 
     // Versions below the GC threshold cannot be compared any more. The request learns this when it looks again.
     private static bool IsConcerned(MvccStore store, Watcher watcher, Timestamp resolved) =>
-        resolved > watcher.Seen && (!store.CanReadAt(watcher.Seen) || watcher.Interval.MayHaveChange(store, watcher.Seen, resolved));
+        resolved > watcher.Seen
+        && (!store.CanReadAt(watcher.Seen) || watcher.Interval.MayHaveChange(store, watcher.Seen, resolved));
 
     private List<Watcher>? Take(List<Watcher>? some)
     {

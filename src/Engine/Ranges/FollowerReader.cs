@@ -9,20 +9,35 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Reads the applied state of a replica without asking its leader. Record timestamps grow along the log. So the state at the largest applied or closed
-/// timestamp is a snapshot that later commits never change. If there is an undecided intent below it, the snapshot ends before the intent. The reader refuses
-/// what it cannot serve, and the caller then asks the leader.
+/// Reads the applied state of a replica without asking its leader. Record timestamps grow along the log. So the state
+/// at the largest applied or closed timestamp is a snapshot that later commits never change. If there is an undecided
+/// intent below it, the snapshot ends before the intent. The reader refuses what it cannot serve, and the caller then
+/// asks the leader.
 /// </summary>
 /// <param name="acceptor">The replica.</param>
 /// <param name="descriptor">Its range.</param>
 /// <param name="partitioning">The partitioning of its keyspace.</param>
 /// <param name="node">The node's stable name.</param>
 /// <param name="region">The node's region.</param>
-public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor descriptor, KeyspacePartitioning partitioning, string node, string region)
+public sealed class FollowerReader(
+    ReplicaAcceptor acceptor,
+    RangeDescriptor descriptor,
+    KeyspacePartitioning partitioning,
+    string node,
+    string region
+)
 {
-    private readonly ServedBy _servedBy = new(region, descriptor.Id, node, descriptor.ReaderOn(node) is null ? ReplicaRole.Follower : ReplicaRole.Reader);
+    private readonly ServedBy _servedBy = new(
+        region,
+        descriptor.Id,
+        node,
+        descriptor.ReaderOn(node) is null ? ReplicaRole.Follower : ReplicaRole.Reader
+    );
 
-    /// <summary>Whether the range was filled from a backup. Imports change the past, so the replica has no snapshot before the last one sets its GC threshold.</summary>
+    /// <summary>
+    /// Whether the range was filled from a backup. Imports change the past, so the replica has no snapshot before the
+    /// last one sets its GC threshold.
+    /// </summary>
     public bool IsImported { get; init; }
 
     /// <summary>Reads a key.</summary>
@@ -31,11 +46,26 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
         ArgumentNullException.ThrowIfNull(request);
         lock (acceptor.Replica.Gate)
         {
-            if (WhyNot(request.Generation, request.AsOf, request.Consistency, request.Reader, out var at, out var staleness) is { } failure)
+            if (
+                WhyNot(
+                    request.Generation,
+                    request.AsOf,
+                    request.Consistency,
+                    request.Reader,
+                    out var at,
+                    out var staleness
+                ) is
+                { } failure
+            )
                 return ReadResult.Failed(failure);
             if (!descriptor.Contains(request.Key.Span))
-                return ReadResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, $"the key is not in range {descriptor.Id}"));
-            return SnapshotReading.Get(acceptor.Replica.Store, request.Key, at, _servedBy) with { Staleness = staleness };
+                return ReadResult.Failed(
+                    Failure.NotApplied(ErrorCode.RangeMoved, $"the key is not in range {descriptor.Id}")
+                );
+            return SnapshotReading.Get(acceptor.Replica.Store, request.Key, at, _servedBy) with
+            {
+                Staleness = staleness,
+            };
         }
     }
 
@@ -52,7 +82,10 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
             TimeSpan? staleness;
             lock (acceptor.Replica.Gate)
             {
-                if (WhyNot(request.Generation, at, request.Consistency, request.Reader, out at, out staleness) is { } failure)
+                if (
+                    WhyNot(request.Generation, at, request.Consistency, request.Reader, out at, out staleness) is
+                    { } failure
+                )
                     return ScanResult.Failed(failure);
                 if (!SnapshotReading.ScanSlice(acceptor.Replica.Store, page, at))
                 {
@@ -72,14 +105,18 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
         }
     }
 
-    /// <summary>Chooses the timestamp to read, and computes the maximum age of the state. Returns why the replica cannot serve the request; null if it can.</summary>
+    /// <summary>
+    /// Chooses the timestamp to read, and computes the maximum age of the state. Returns why the replica cannot serve
+    /// the request; null if it can.
+    /// </summary>
     private Failure? WhyNot(
         long generation,
         Timestamp asOf,
         ReadConsistency consistency,
         TransactionReader? reader,
         out Timestamp at,
-        out TimeSpan? staleness)
+        out TimeSpan? staleness
+    )
     {
         var replica = acceptor.Replica;
         (at, staleness) = (asOf, null);
@@ -87,7 +124,10 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
             return Unavailable("it is still starting");
         var newest = acceptor.Applier.NewestSnapshot;
         at = asOf.IsZero ? newest : asOf;
-        staleness = newest.IsZero ? null : ReplicationFaults.HalfStaleness ? Age(newest) / 2 : Age(newest);
+        staleness =
+            newest.IsZero ? null
+            : ReplicationFaults.HalfStaleness ? Age(newest) / 2
+            : Age(newest);
         if (generation != descriptor.Generation || replica.Bound?.Generation > generation)
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} has changed its descriptor");
         if (acceptor.IsUnfilled)
@@ -107,20 +147,28 @@ public sealed class FollowerReader(ReplicaAcceptor acceptor, RangeDescriptor des
         if (consistency.Level == ReadLevel.Session && consistency.Seen > at)
             return Unavailable($"its state ends at {newest}, but the session has seen {consistency.Seen}");
         if (consistency.Level == ReadLevel.Bounded && (staleness is not { } age || age > consistency.MaxStaleness))
-            return Unavailable($"its state may be {(staleness is { } old ? $"{old.TotalMilliseconds:0} ms" : "arbitrarily")} old");
+            return Unavailable(
+                $"its state may be {(staleness is { } old ? $"{old.TotalMilliseconds:0} ms" : "arbitrarily")} old"
+            );
         return replica.Store.CanReadAt(at) ? null : RangeFailures.TooOld(at, replica.Store);
     }
 
     /// <summary>
-    /// Returns the maximum age of the state that ends at a timestamp. It is rounded up and includes the maximum offset, because the leader's clock may be ahead
-    /// of this node's. Timestamps ahead of the wall clocks advance more slowly than time does.
+    /// Returns the maximum age of the state that ends at a timestamp. It is rounded up and includes the maximum offset,
+    /// because the leader's clock may be ahead of this node's. Timestamps ahead of the wall clocks advance more slowly
+    /// than time does.
     /// </summary>
     private TimeSpan Age(Timestamp known)
     {
         var clock = acceptor.Replica.Clock;
-        var age = TimeSpan.FromMilliseconds(Math.Max(0, clock.Now().Milliseconds - known.Milliseconds) + 1) + clock.MaxOffset;
+        var age =
+            TimeSpan.FromMilliseconds(Math.Max(0, clock.Now().Milliseconds - known.Milliseconds) + 1) + clock.MaxOffset;
         return clock.Lead is { Ticks: > 0 } lead ? age / DatabaseTime.SpeedAt(lead) : age;
     }
 
-    private Failure Unavailable(string why) => Failure.NotApplied(ErrorCode.Unavailable, $"range {descriptor.Id}: the replica on {node} cannot serve this read: {why}");
+    private Failure Unavailable(string why) =>
+        Failure.NotApplied(
+            ErrorCode.Unavailable,
+            $"range {descriptor.Id}: the replica on {node} cannot serve this read: {why}"
+        );
 }

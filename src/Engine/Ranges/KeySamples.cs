@@ -9,8 +9,8 @@ namespace GrainDb.Engine.Ranges;
 public sealed record RangeHeat(ReadOnlyMemory<byte> Middle, ReadOnlyMemory<byte> Hottest, double Share);
 
 /// <summary>
-/// A random sample of the keys of the requests in one period. Each request is as likely to be in it as any other (reservoir sampling, Vitter 1985: algorithm R), and few keys are copied. The owner
-/// synchronizes.
+/// A random sample of the keys of the requests in one period. Each request is as likely to be in it as any other
+/// (reservoir sampling, Vitter 1985: algorithm R), and few keys are copied. The owner synchronizes.
 /// </summary>
 internal sealed class KeySamples
 {
@@ -43,7 +43,11 @@ internal sealed class KeySamples
         var count = (int)Math.Min(_seen, Capacity);
         if (count < Fewest)
             return null;
-        var sorted = _keys.Take(count).Select(key => (ReadOnlyMemory<byte>)key!).Order(Comparer<ReadOnlyMemory<byte>>.Create((left, right) => left.Span.SequenceCompareTo(right.Span))).ToList();
+        var sorted = _keys
+            .Take(count)
+            .Select(key => (ReadOnlyMemory<byte>)key!)
+            .Order(Comparer<ReadOnlyMemory<byte>>.Create((left, right) => left.Span.SequenceCompareTo(right.Span)))
+            .ToList();
         var (hottest, most) = sorted.CountBy(key => key, KeyComparer.Instance).MaxBy(pair => pair.Value);
         return new RangeHeat(sorted[count / 2], hottest, (double)most / count);
     }

@@ -9,14 +9,16 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Serves reads at the leader, always from a snapshot. A read without a timestamp is linearizable: it sees everything that was acknowledged. Its timestamp is
-/// below everything that is still being committed, so reading again at that timestamp gives the same result.
+/// Serves reads at the leader, always from a snapshot. A read without a timestamp is linearizable: it sees everything
+/// that was acknowledged. Its timestamp is below everything that is still being committed, so reading again at that
+/// timestamp gives the same result.
 /// <para>
-/// A read must not miss intents that may commit below its snapshot, so it waits for their decision. A transaction must also not miss versions slightly above
-/// its snapshot that may have been acknowledged before it began, by a node whose clock is ahead. It is told about them instead of getting an answer. See
-/// docs/protocols/transactions.md, "Reading".
+/// A read must not miss intents that may commit below its snapshot, so it waits for their decision. A transaction must
+/// also not miss versions slightly above its snapshot that may have been acknowledged before it began, by a node whose
+/// clock is ahead. It is told about them instead of getting an answer. See docs/protocols/transactions.md, "Reading".
 /// </para>
-/// The async methods and <see cref="TryRead"/> may be called on any thread, without the replica's gate. All others are called with the gate.
+/// The async methods and <see cref="TryRead"/> may be called on any thread, without the replica's gate. All others are
+/// called with the gate.
 /// </summary>
 internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposals, UnfinishedTransactions unfinished)
 {
@@ -24,7 +26,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     private readonly RangeDescriptor _descriptor = leadership.Descriptor;
     private readonly ServedBy _servedBy = leadership.ServedBy;
 
-    // Every snapshot that a transaction reads is recorded here before the answer, and garbage collection stays below it. Guarded by the gate.
+    // Every snapshot that a transaction reads is recorded here before the answer, and garbage collection stays below
+    // it. Guarded by the gate.
     private readonly ReadProtection _protection = new(leadership.Options.Time);
 
     /// <summary>The oldest snapshot that a running transaction may still use; null if there is none.</summary>
@@ -71,7 +74,11 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return ReadResult.Failed(failure);
                 if (!BelongsHere(request))
                     return ReadResult.Failed(leadership.Moved());
-                if (ready.IsCompleted && FindWriter(request, at) is { } writer && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
+                if (
+                    ready.IsCompleted
+                    && FindWriter(request, at) is { } writer
+                    && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay
+                )
                     return ReadResult.Failed(inTheWay);
                 if (ready.IsCompleted)
                     result = Get(request, at);
@@ -108,14 +115,19 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return ScanResult.Failed(leadership.Moved());
                 if (arrived.IsZero)
                     arrived = chosen;
-                if (ready.IsCompleted && FindIntent(page.Start, page.End, IntentsUpTo(at.IsZero ? arrived : at, request.Reader)) is { } writer)
+                if (
+                    ready.IsCompleted
+                    && FindIntent(page.Start, page.End, IntentsUpTo(at.IsZero ? arrived : at, request.Reader))
+                        is { } writer
+                )
                 {
                     if (unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
                         return ScanResult.Failed(inTheWay);
                 }
                 else if (ready.IsCompleted && at.IsZero && FindIntent(page.Start, page.End, chosen) is not null)
                 {
-                    // All intents from the time of the scan's arrival are decided, with commits below this timestamp. Wait once for those prepared since.
+                    // All intents from the time of the scan's arrival are decided, with commits below this timestamp.
+                    // Wait once for those prepared since.
                     at = chosen;
                 }
                 else if (ready.IsCompleted)
@@ -135,15 +147,30 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return ScanResult.Failed(unconfirmed);
         var clock = request.Reader is null ? Timestamp.Zero : _replica.Clock.Last;
         return uncertain.IsZero
-            ? new ScanResult { Items = page.Items, ResumeKey = page.ResumeKey, ReadTimestamp = at, ServedBy = _servedBy, Clock = clock }
-            : new ScanResult { UncertainAt = uncertain, ReadTimestamp = at, ServedBy = _servedBy, Clock = clock };
+            ? new ScanResult
+            {
+                Items = page.Items,
+                ResumeKey = page.ResumeKey,
+                ReadTimestamp = at,
+                ServedBy = _servedBy,
+                Clock = clock,
+            }
+            : new ScanResult
+            {
+                UncertainAt = uncertain,
+                ReadTimestamp = at,
+                ServedBy = _servedBy,
+                Clock = clock,
+            };
     }
 
     /// <summary>See <see cref="IKeyRange.HistoryAsync"/>.</summary>
     public async ValueTask<HistoryResult> HistoryAsync(RangeHistory request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var limit = request.Limit is > 0 and < KeyLimits.MaxHistoryVersions ? request.Limit : KeyLimits.MaxHistoryVersions;
+        var limit = request.Limit is > 0 and < KeyLimits.MaxHistoryVersions
+            ? request.Limit
+            : KeyLimits.MaxHistoryVersions;
         var versions = new List<MvccVersion>();
         Timestamp threshold;
         lock (_replica.Gate)
@@ -156,13 +183,23 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             threshold = _replica.Store.GcThreshold;
             if (!request.Before.IsZero && request.Before <= threshold)
             {
-                return HistoryResult.Failed(Failure.NotApplied(ErrorCode.SnapshotTooOld, $"the versions before {request.Before} have been removed") with
-                {
-                    GcThreshold = threshold,
-                });
+                return HistoryResult.Failed(
+                    Failure.NotApplied(
+                        ErrorCode.SnapshotTooOld,
+                        $"the versions before {request.Before} have been removed"
+                    ) with
+                    {
+                        GcThreshold = threshold,
+                    }
+                );
             }
 
-            _replica.Store.History(request.Key.Span, request.Before.IsZero ? Timestamp.Max : request.Before.Previous, limit + 1, versions);
+            _replica.Store.History(
+                request.Key.Span,
+                request.Before.IsZero ? Timestamp.Max : request.Before.Previous,
+                limit + 1,
+                versions
+            );
         }
 
         var hasMore = versions.Count > limit;
@@ -174,9 +211,18 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var items = versions.ConvertAll(version =>
         {
             var (contentType, value) = version.IsTombstone ? ("", default) : StoredValue.Read(version.Value);
-            return new HistoryItem(version.Timestamp, version.IsTombstone, version.ExpiresAt, contentType, value) { Writer = StoredValue.ReadWriter(version.Value.Span) };
+            return new HistoryItem(version.Timestamp, version.IsTombstone, version.ExpiresAt, contentType, value)
+            {
+                Writer = StoredValue.ReadWriter(version.Value.Span),
+            };
         });
-        return new HistoryResult { Versions = items, GcThreshold = threshold, ServedBy = _servedBy, HasMore = hasMore };
+        return new HistoryResult
+        {
+            Versions = items,
+            GcThreshold = threshold,
+            ServedBy = _servedBy,
+            HasMore = hasMore,
+        };
     }
 
     /// <summary>See <see cref="IKeyRange.ExportAsync"/>.</summary>
@@ -192,7 +238,12 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             lock (_replica.Gate)
             {
                 leadership.Requests.Count();
-                if ((TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.WhyNotServed(request.Generation)) is { } refused)
+                if (
+                    (
+                        TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.WhyNotServed(request.Generation)
+                    ) is
+                    { } refused
+                )
                     return ExportPage.Failed(refused);
                 var isCommitted = ready.IsCompleted;
                 if (isCommitted && FindIntent(request.Key, _descriptor.End, request.UpTo) is { } writer)
@@ -203,14 +254,24 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 else if (isCommitted)
                 {
                     var next = _replica.Store.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
-                    page = new() { NextKey = next?.Key ?? _descriptor.End, NextVersion = next?.Timestamp ?? Timestamp.Max, GcThreshold = _replica.Store.GcThreshold };
+                    page = new()
+                    {
+                        NextKey = next?.Key ?? _descriptor.End,
+                        NextVersion = next?.Timestamp ?? Timestamp.Max,
+                        GcThreshold = _replica.Store.GcThreshold,
+                    };
                 }
             }
 
             await ready;
         }
 
-        return await leadership.WhyNotAnswerAsync(request.UpTo) is { } unconfirmed ? ExportPage.Failed(unconfirmed) : page with { Versions = VersionBlock.Encode(rows) };
+        return await leadership.WhyNotAnswerAsync(request.UpTo) is { } unconfirmed
+            ? ExportPage.Failed(unconfirmed)
+            : page with
+            {
+                Versions = VersionBlock.Encode(rows),
+            };
     }
 
     /// <summary>See <see cref="IKeyRange.RefreshAsync"/>.</summary>
@@ -228,7 +289,11 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 leadership.Requests.Count();
                 if ((TryChooseSnapshot(request.UpTo, out _, out ready) ?? Check(request)) is { } refused)
                     return refused;
-                if (ready.IsCompleted && FindIntent(request) is { } writer && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
+                if (
+                    ready.IsCompleted
+                    && FindIntent(request) is { } writer
+                    && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay
+                )
                     return inTheWay;
                 isReady = ready.IsCompleted; // read it only once: it may become true without any check of the request
                 if (isReady)
@@ -242,8 +307,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     }
 
     /// <summary>
-    /// Chooses the timestamp to read. Afterwards no new commit can get a timestamp at or below <paramref name="at"/>. <paramref name="ready"/> completes when
-    /// none is being committed either.
+    /// Chooses the timestamp to read. Afterwards no new commit can get a timestamp at or below <paramref name="at"/>.
+    /// <paramref name="ready"/> completes when none is being committed either.
     /// </summary>
     private Failure? TryChooseSnapshot(Timestamp asOf, out Timestamp at, out Task ready)
     {
@@ -266,13 +331,16 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         return null;
     }
 
-    private bool BelongsHere(RangeRead request) => request.Generation == _descriptor.Generation && _descriptor.Contains(request.Key.Span);
+    private bool BelongsHere(RangeRead request) =>
+        request.Generation == _descriptor.Generation && _descriptor.Contains(request.Key.Span);
 
     /// <summary>Whether a record at or below a snapshot is still being committed.</summary>
     private bool IsPending(Timestamp asOf) => !asOf.IsZero && proposals.OldestRecord is { } pending && pending <= asOf;
 
     private ReadResult Get(RangeRead request, Timestamp at) =>
-        request.Reader is { } reader ? GetFor(reader, request.Key, at) : SnapshotReading.Get(_replica.Store, request.Key, at, _servedBy);
+        request.Reader is { } reader
+            ? GetFor(reader, request.Key, at)
+            : SnapshotReading.Get(_replica.Store, request.Key, at, _servedBy);
 
     private ReadResult GetFor(TransactionReader reader, ReadOnlyMemory<byte> key, Timestamp at)
     {
@@ -288,8 +356,17 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
         var clock = _replica.Clock.Last;
         return uncertain.IsZero
-            ? SnapshotReading.Get(_replica.Store, key, at, _servedBy) with { Clock = clock }
-            : new ReadResult { UncertainAt = uncertain, ReadTimestamp = at, ServedBy = _servedBy, Clock = clock };
+            ? SnapshotReading.Get(_replica.Store, key, at, _servedBy) with
+            {
+                Clock = clock,
+            }
+            : new ReadResult
+            {
+                UncertainAt = uncertain,
+                ReadTimestamp = at,
+                ServedBy = _servedBy,
+                Clock = clock,
+            };
     }
 
     /// <returns>Whether another slice is needed.</returns>
@@ -314,15 +391,17 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     }
 
     /// <summary>
-    /// Returns the highest prepare timestamp of the intents that a read must respect. Such an intent may become a version in the snapshot, or may already be
-    /// acknowledged. Intents that are not applied yet do not matter, because no coordinator knows yet that they are prepared.
+    /// Returns the highest prepare timestamp of the intents that a read must respect. Such an intent may become a
+    /// version in the snapshot, or may already be acknowledged. Intents that are not applied yet do not matter, because
+    /// no coordinator knows yet that they are prepared.
     /// </summary>
-    private Timestamp IntentsUpTo(Timestamp at, TransactionReader? reader) => reader is null ? at : Timestamp.Later(at, UncertainUpTo(reader));
+    private Timestamp IntentsUpTo(Timestamp at, TransactionReader? reader) =>
+        reader is null ? at : Timestamp.Later(at, UncertainUpTo(reader));
 
     /// <summary>
-    /// Returns the reading of the local clock up to which a version may have been acknowledged before the transaction began. After the transaction's first
-    /// contact with this node it is the reading from that time. But it is not below the beginning of this leadership, because another clock stamped earlier
-    /// versions.
+    /// Returns the reading of the local clock up to which a version may have been acknowledged before the transaction
+    /// began. After the transaction's first contact with this node it is the reading from that time. But it is not
+    /// below the beginning of this leadership, because another clock stamped earlier versions.
     /// </summary>
     private Timestamp UncertainUpTo(TransactionReader reader)
     {
@@ -341,12 +420,15 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     }
 
     /// <summary>
-    /// Returns the highest timestamp that may have been acknowledged before the transaction began. It is at most the maximum offset above the snapshot, unless
-    /// this node's timestamps may be further ahead than others.
+    /// Returns the highest timestamp that may have been acknowledged before the transaction began. It is at most the
+    /// maximum offset above the snapshot, unless this node's timestamps may be further ahead than others.
     /// </summary>
-    private Timestamp HighestUncertain(TransactionReader reader) => !reader.UncertainUntil.IsZero && _replica.Clock.IsApart ? Timestamp.Max : reader.UncertainUntil;
+    private Timestamp HighestUncertain(TransactionReader reader) =>
+        !reader.UncertainUntil.IsZero && _replica.Clock.IsApart ? Timestamp.Max : reader.UncertainUntil;
 
-    /// <summary>Returns the version's timestamp if it was written before the limit of the local clock, otherwise zero.</summary>
+    /// <summary>
+    /// Returns the version's timestamp if it was written before the limit of the local clock, otherwise zero.
+    /// </summary>
     private static Timestamp UncertainAt(MvccVersion version, Timestamp limit)
     {
         var prepared = StoredValue.ReadOrigin(version.Value.Span)?.Prepared ?? Timestamp.Zero;
@@ -369,7 +451,12 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         if (_replica.Transactions.Prepared.Count == 0 || TransactionFaults.ReadPastIntent)
             return null;
-        foreach (var (_, writer) in _replica.Transactions.Prepared.WritersIn(start, end is null ? null : (ReadOnlyMemory<byte>?)end))
+        foreach (
+            var (_, writer) in _replica.Transactions.Prepared.WritersIn(
+                start,
+                end is null ? null : (ReadOnlyMemory<byte>?)end
+            )
+        )
         {
             if (writer.Prepared <= upTo)
                 return writer;
@@ -402,7 +489,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         if (TransactionConflicts.FindOutside(_descriptor, request.Keys, request.Intervals) is { } divided)
             return divided;
         if (request.Keys.Length + request.Intervals.Length > TransactionLimits.MaxReads)
-            return RangeFailures.TooLarge($"{request.Keys.Length + request.Intervals.Length} reads; the limit is {TransactionLimits.MaxReads}");
+            return RangeFailures.TooLarge(
+                $"{request.Keys.Length + request.Intervals.Length} reads; the limit is {TransactionLimits.MaxReads}"
+            );
         return _replica.Store.CanReadAt(request.After) ? null : RangeFailures.TooOld(request.After, _replica.Store);
     }
 
@@ -425,10 +514,24 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         foreach (var interval in request.Intervals)
         {
             rows.Clear();
-            _replica.Store.Changes(interval.Start, interval.End, interval.End is not null, request.After, request.UpTo, TransactionConflicts.MaxKeys, rows);
+            _replica.Store.Changes(
+                interval.Start,
+                interval.End,
+                interval.End is not null,
+                request.After,
+                request.UpTo,
+                TransactionConflicts.MaxKeys,
+                rows
+            );
             changed.AddRange(rows.Select(row => row.Key));
         }
 
-        return changed.Count == 0 ? null : TransactionConflicts.Refuse(ConflictReason.Snapshot, "another commit changed what the transaction has read", changed);
+        return changed.Count == 0
+            ? null
+            : TransactionConflicts.Refuse(
+                ConflictReason.Snapshot,
+                "another commit changed what the transaction has read",
+                changed
+            );
     }
 }

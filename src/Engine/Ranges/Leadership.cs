@@ -9,7 +9,10 @@ namespace GrainDb.Engine.Ranges;
 
 /// <summary>
 /// The right of one leader to answer: its log, its lease, and why it refuses requests. All parts of the leader use it.
-/// <para>States: starting (refuses) → serving (<see cref="Serve"/>) → stopped (<see cref="Stop"/>, refuses for good). Starting may also end in stopped.</para>
+/// <para>
+/// States: starting (refuses) → serving (<see cref="Serve"/>) → stopped (<see cref="Stop"/>, refuses for good).
+/// Starting may also end in stopped.
+/// </para>
 /// The replica's gate guards the members that say so. The others may be called on any thread.
 /// </summary>
 internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions options)
@@ -35,20 +38,28 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public RequestRate Requests { get; } = new(options.Time);
 
     /// <summary>Why the leader refuses requests; null while it serves. Guarded by the gate.</summary>
-    public Failure? Refusal { get; private set; } = Failure.NotApplied(ErrorCode.Unavailable, $"range {options.Descriptor.Id} has no leader yet");
+    public Failure? Refusal { get; private set; } =
+        Failure.NotApplied(ErrorCode.Unavailable, $"range {options.Descriptor.Id} has no leader yet");
 
-    /// <summary>Whether the range is about to be split: it prepares no transactions meanwhile. Guarded by the gate.</summary>
+    /// <summary>
+    /// Whether the range is about to be split: it prepares no transactions meanwhile. Guarded by the gate.
+    /// </summary>
     public bool IsSplitting { get; set; }
 
     /// <summary>Whether this leader has proposed to split the range. Guarded by the gate.</summary>
     public bool HasSplit { get; set; }
 
     /// <summary>
-    /// Why the voters must not change now; null if they may. The new range can only be filled from the replicas that applied the split, so these must stay until it is led. Requires the gate.
+    /// Why the voters must not change now; null if they may. The new range can only be filled from the replicas that
+    /// applied the split, so these must stay until it is led. Requires the gate.
     /// </summary>
-    public Failure? WhyNotChangeVoters() => (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
-        ? RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} was split, and the new range has no leader yet")
-        : null;
+    public Failure? WhyNotChangeVoters() =>
+        (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
+            ? RangeFailures.TryAgain(
+                ErrorCode.Unavailable,
+                $"range {Range} was split, and the new range has no leader yet"
+            )
+            : null;
 
     /// <summary>Whether the leader has not served yet. Written with the gate.</summary>
     public bool IsStarting { get; private set; } = true;
@@ -57,20 +68,28 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public bool IsStopped { get; private set; }
 
     /// <summary>
-    /// The leader's part of the replicated log; null until it wins its election. Set once, with the gate. Never null while <see cref="Refusal"/> is null.
+    /// The leader's part of the replicated log; null until it wins its election. Set once, with the gate. Never null
+    /// while <see cref="Refusal"/> is null.
     /// </summary>
     public ReplicatedLog? Log { get; private set; }
 
-    /// <summary>The timestamp of the leader's first record. This node's clock stamped everything above it. Guarded by the gate.</summary>
+    /// <summary>
+    /// The timestamp of the leader's first record. This node's clock stamped everything above it. Guarded by the gate.
+    /// </summary>
     public Timestamp Began { get; private set; }
 
     /// <summary>When the leader began to serve, as a timestamp of the time provider. Guarded by the gate.</summary>
     public long ServesSince { get; private set; }
 
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
-    public string? WhyFull => Replica.GetFigures() is { Status: WalStatus.DiskFull } figures ? figures.StatusDetail ?? "the disk is full" : null;
+    public string? WhyFull =>
+        Replica.GetFigures() is { Status: WalStatus.DiskFull } figures
+            ? figures.StatusDetail ?? "the disk is full"
+            : null;
 
-    /// <summary>Begins the epoch after the election is won. From now on records can be proposed. Requires the gate.</summary>
+    /// <summary>
+    /// Begins the epoch after the election is won. From now on records can be proposed. Requires the gate.
+    /// </summary>
     public void Open(ReplicatedLog log, Timestamp now) => (Log, Began) = (log, now);
 
     /// <summary>Begins to serve after the first record is committed. Requires the gate.</summary>
@@ -78,7 +97,10 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public Failure? Serve()
     {
         if (!IsStopped)
-            Refusal = Replica.Bound?.Generation > Descriptor.Generation && !SplittingFaults.ServeOldDescriptor ? Divided() : null;
+            Refusal =
+                Replica.Bound?.Generation > Descriptor.Generation && !SplittingFaults.ServeOldDescriptor
+                    ? Divided()
+                    : null;
         (IsStarting, ServesSince) = (false, options.Time.GetTimestamp());
         return Refusal;
     }
@@ -86,15 +108,20 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// <summary>Ends the leadership for new requests. Requires the gate.</summary>
     public void Stop(Failure reason) => (IsStopped, Refusal) = (true, reason);
 
-    /// <summary>Returns why a request with this generation is refused; null if it is served. Requires the gate.</summary>
+    /// <summary>
+    /// Returns why a request with this generation is refused; null if it is served. Requires the gate.
+    /// </summary>
     public Failure? WhyNotServed(long generation) => Refusal ?? (generation == Descriptor.Generation ? null : Moved());
 
-    /// <summary>Asks a quorum whether this epoch is still valid. Confirms everything that was read before this call.</summary>
+    /// <summary>
+    /// Asks a quorum whether this epoch is still valid. Confirms everything that was read before this call.
+    /// </summary>
     /// <returns>Null if it is valid.</returns>
     public async Task<Failure?> WhyNotConfirmedAsync() => await Log!.ConfirmAsync() ? null : NoQuorum();
 
     /// <summary>
-    /// Checks whether an answer based on data up to a timestamp may be given: no other leader existed meanwhile, and later leaders begin above the timestamp.
+    /// Checks whether an answer based on data up to a timestamp may be given: no other leader existed meanwhile, and
+    /// later leaders begin above the timestamp.
     /// </summary>
     /// <returns>Null if it may.</returns>
     public async ValueTask<Failure?> WhyNotAnswerAsync(Timestamp at)
@@ -111,12 +138,17 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     }
 
     /// <summary>Returns until when a new request may wait for undecided transactions, by the monotonic clock.</summary>
-    public long Patience() => options.Time.GetTimestamp() + (long)(IntentPatience.TotalSeconds * options.Time.TimestampFrequency);
+    public long Patience() =>
+        options.Time.GetTimestamp() + (long)(IntentPatience.TotalSeconds * options.Time.TimestampFrequency);
 
     public bool IsOver(long patience) => options.Time.GetTimestamp() >= patience;
 
-    /// <summary>Repeats an attempt until it has an answer. Proposals need a recent confirmation of the epoch by a quorum.</summary>
-    /// <param name="attempt">Runs with the gate while the leader serves. Gets the request's <see cref="Patience"/>.</param>
+    /// <summary>
+    /// Repeats an attempt until it has an answer. Proposals need a recent confirmation of the epoch by a quorum.
+    /// </summary>
+    /// <param name="attempt">
+    /// Runs with the gate while the leader serves. Gets the request's <see cref="Patience"/>.
+    /// </param>
     public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt)
         where T : IFailable<T>?
     {
@@ -137,10 +169,19 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public Failure Moved() => Failure.NotApplied(ErrorCode.RangeMoved, $"the key is not in range {Range}");
 
     /// <summary>The range was split, and this leader was started with a descriptor from before.</summary>
-    public Failure Divided() => Failure.NotApplied(ErrorCode.RangeMoved, $"range {Range} was split, and this node does not know it yet");
+    public Failure Divided() =>
+        Failure.NotApplied(ErrorCode.RangeMoved, $"range {Range} was split, and this node does not know it yet");
 
     public Failure FullDisk(string reason) =>
-        Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} takes no writes: {reason}") with { RetryAfter = DiskFullRetry };
+        Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} takes no writes: {reason}") with
+        {
+            RetryAfter = DiskFullRetry,
+        };
 
-    private Failure NoQuorum() => Refusal ?? RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range}: fewer than a majority of its replicas answer");
+    private Failure NoQuorum() =>
+        Refusal
+        ?? RangeFailures.TryAgain(
+            ErrorCode.Unavailable,
+            $"range {Range}: fewer than a majority of its replicas answer"
+        );
 }

@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The state of a range that a commit at a timestamp will find: the applied versions and the proposals before it in the log. The caller holds the replica's
-/// gate. An answer based on proposals must wait until they are committed.
+/// The state of a range that a commit at a timestamp will find: the applied versions and the proposals before it in the
+/// log. The caller holds the replica's gate. An answer based on proposals must wait until they are committed.
 /// </summary>
 /// <param name="store">The applied versions.</param>
 /// <param name="overlay">The proposals.</param>
@@ -46,7 +46,12 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
     /// <param name="end">The exclusive end; null for none.</param>
     /// <param name="limit">The most rows.</param>
     /// <param name="maxBytes">The reading stops after this many bytes. The last row may exceed them.</param>
-    public IReadOnlyList<ScanItem> FindIn(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end, int limit, int maxBytes)
+    public IReadOnlyList<ScanItem> FindIn(
+        ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte>? end,
+        int limit,
+        int maxBytes
+    )
     {
         var proposed = overlay.Count == 0 ? [] : overlay.In(start, end).ToList();
         var stored = FindStored(start, end, limit + proposed.Count, maxBytes);
@@ -56,7 +61,8 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
         var replaced = proposed.Select(entry => entry.Write.Key).ToHashSet(KeyComparer.Instance);
         return
         [
-            .. stored.Where(row => !replaced.Contains(row.Key))
+            .. stored
+                .Where(row => !replaced.Contains(row.Key))
                 .Concat(proposed.Select(ToItem).OfType<ScanItem>())
                 .OrderBy(row => row.Key, KeyComparer.Instance)
                 .Take(limit),
@@ -70,7 +76,16 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
         while (!IsExhausted)
         {
             var slice = store.Scan(
-                start.Span, end.GetValueOrDefault().Span, end is not null, at, limit - rows.Count, (int)Math.Max(1, maxBytes - bytes), reverse: false, keysOnly: false, rows);
+                start.Span,
+                end.GetValueOrDefault().Span,
+                end is not null,
+                at,
+                limit - rows.Count,
+                (int)Math.Max(1, maxBytes - bytes),
+                reverse: false,
+                keysOnly: false,
+                rows
+            );
             _examined += slice.Examined;
             bytes += slice.Bytes;
             if (slice.ResumeKey is not { } resume || rows.Count >= limit || bytes > maxBytes)
@@ -81,11 +96,18 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
         return rows.ConvertAll(row =>
         {
             var (contentType, value) = StoredValue.Read(row.Version.Value);
-            return new ScanItem(row.Key, row.Version.Timestamp, contentType, value) { ExpiresAt = row.Version.ExpiresAt };
+            return new ScanItem(row.Key, row.Version.Timestamp, contentType, value)
+            {
+                ExpiresAt = row.Version.ExpiresAt,
+            };
         });
     }
 
-    private ScanItem? ToItem(ProposalOverlay.Entry entry) => entry.IsTombstone || (!entry.ExpiresAt.IsZero && entry.ExpiresAt <= at)
-        ? null
-        : new ScanItem(entry.Write.Key, entry.Timestamp, entry.Write.ContentType, entry.Write.Value) { ExpiresAt = entry.ExpiresAt };
+    private ScanItem? ToItem(ProposalOverlay.Entry entry) =>
+        entry.IsTombstone || (!entry.ExpiresAt.IsZero && entry.ExpiresAt <= at)
+            ? null
+            : new ScanItem(entry.Write.Key, entry.Timestamp, entry.Write.ContentType, entry.Write.Value)
+            {
+                ExpiresAt = entry.ExpiresAt,
+            };
 }

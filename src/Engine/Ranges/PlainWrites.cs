@@ -10,8 +10,9 @@ namespace GrainDb.Engine.Ranges;
 /// <summary>
 /// Evaluates writes outside transactions against the newest state in the order of the log.
 /// <para>
-/// Invariants: the log has at most one record with the id of a write, and every later attempt gets the answer of that record. A repetition is logged even if it
-/// changes nothing, so that an earlier attempt that arrives later changes nothing either. An attempt is refused if its record may have been forgotten.
+/// Invariants: the log has at most one record with the id of a write, and every later attempt gets the answer of that
+/// record. A repetition is logged even if it changes nothing, so that an earlier attempt that arrives later changes
+/// nothing either. An attempt is refused if its record may have been forgotten.
 /// </para>
 /// Requires the replica's gate.
 /// </summary>
@@ -35,7 +36,13 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
                 first = newest;
             if (!newest.Meets(writes[i].Condition))
             {
-                var refused = new LoggedWrite(request.Id, newest.Exists ? newest.Version : Timestamp.Zero, Existed: false, IsRepetition: true, IsMismatch: true);
+                var refused = new LoggedWrite(
+                    request.Id,
+                    newest.Exists ? newest.Version : Timestamp.Zero,
+                    Existed: false,
+                    IsRepetition: true,
+                    IsMismatch: true
+                );
                 return mustLog ? Propose(refused, [], commit) : proposals.Answer(ToResult(refused), newest.IsProposed);
             }
 
@@ -44,15 +51,24 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
 
         var done = new LoggedWrite(request.Id, commit, first.Exists, request.IsRepetition, IsMismatch: false);
         if (request.Idempotency is { } stamp)
-            return transactions.ProposeCommit(new(TransactionId.None, Timestamp.Zero, stamp, first.Exists), writes, commit, ToResult(done));
+            return transactions.ProposeCommit(
+                new(TransactionId.None, Timestamp.Zero, stamp, first.Exists),
+                writes,
+                commit,
+                ToResult(done)
+            );
 
-        // Deleting a missing key changes nothing: the key is absent at this timestamp. But the answer must wait for the proposals on which it depends.
+        // Deleting a missing key changes nothing: the key is absent at this timestamp. But the answer must wait for the
+        // proposals on which it depends.
         return !nothingToDelete ? Propose(done, writes, commit)
             : mustLog ? Propose(done, [], commit)
             : proposals.Answer(ToResult(done), dependsOnProposal: proposals.HasRecords);
     }
 
-    /// <summary>Returns the answer of another attempt, or a refusal if the id cannot tell; null if no other attempt is in the log.</summary>
+    /// <summary>
+    /// Returns the answer of another attempt, or a refusal if the id cannot tell; null if no other attempt is in the
+    /// log.
+    /// </summary>
     private ValueTask<WriteResult>? FindOtherAttempt(RangeWrite request, Timestamp now)
     {
         var (id, isRepetition) = (request.Id, request.IsRepetition);
@@ -80,14 +96,27 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             logged.WriteHead(new PayloadWriter(payload));
         RangeWriteCodec.Encode(writes, commit, payload);
         var type = hasId ? RangeRecordType.WriteWithId : RangeRecordType.Write;
-        return proposals.Propose(type, commit, payload.WrittenSpan, writes, ToResult(logged), logged: logged) is { } proposal
+        return
+            proposals.Propose(type, commit, payload.WrittenSpan, writes, ToResult(logged), logged: logged)
+                is { } proposal
             ? new(proposal.Task)
             : new(WriteResult.Failed(proposals.WhyRefused()));
     }
 
-    private WriteResult ToResult(LoggedWrite write) => write.IsMismatch
-        ? new() { ServedBy = leadership.ServedBy, Failure = new NewestVersion(write.Version, Exists: !write.Version.IsZero, IsProposed: false).Mismatch() }
-        : new() { Version = write.Version, Existed = write.Existed, ServedBy = leadership.ServedBy };
+    private WriteResult ToResult(LoggedWrite write) =>
+        write.IsMismatch
+            ? new()
+            {
+                ServedBy = leadership.ServedBy,
+                Failure = new NewestVersion(write.Version, Exists: !write.Version.IsZero, IsProposed: false).Mismatch(),
+            }
+            : new()
+            {
+                Version = write.Version,
+                Existed = write.Existed,
+                ServedBy = leadership.ServedBy,
+            };
 
-    private static WriteResult Unusable(string why) => new() { Failure = Failure.NotApplied(ErrorCode.InvalidRequest, why), IsIdUnusable = true };
+    private static WriteResult Unusable(string why) =>
+        new() { Failure = Failure.NotApplied(ErrorCode.InvalidRequest, why), IsIdUnusable = true };
 }

@@ -4,8 +4,12 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Ranges;
 
-/// <summary>A commit that waits for the log, or an answer that depends on such commits. Completed on the flushing thread, never with a lock.</summary>
-internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes, WriteResult result) : TaskCompletionSource<WriteResult>
+/// <summary>
+/// A commit that waits for the log, or an answer that depends on such commits. Completed on the flushing thread, never
+/// with a lock.
+/// </summary>
+internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes, WriteResult result)
+    : TaskCompletionSource<WriteResult>
 {
     /// <summary>The log position that must be committed.</summary>
     public Lsn Lsn { get; } = lsn;
@@ -27,7 +31,10 @@ internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes,
 
     public bool HasRecord { get; init; }
 
-    /// <summary>Whether the proposal repeats the request of the record at its position. If that record's outcome is unknown, so is this one's.</summary>
+    /// <summary>
+    /// Whether the proposal repeats the request of the record at its position. If that record's outcome is unknown, so
+    /// is this one's.
+    /// </summary>
     public bool SharesRecord { get; init; }
 
     /// <summary>The answer once the position is committed. Replaced by a failure if it will not be.</summary>

@@ -4,8 +4,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The newest proposed version of each key, in the order of the log, until it is applied. Conditions are evaluated against it, so several compare-and-set
-/// writes of a key can be in one batch. Readers never see it.
+/// The newest proposed version of each key, in the order of the log, until it is applied. Conditions are evaluated
+/// against it, so several compare-and-set writes of a key can be in one batch. Readers never see it.
 /// </summary>
 internal sealed class ProposalOverlay
 {
@@ -24,8 +24,11 @@ internal sealed class ProposalOverlay
         _entries[write.Key] = new(commit, write, RangeWriteCodec.ExpiresAt(write, commit));
 
     /// <summary>Returns the proposals in an interval of keys, in any order.</summary>
-    public IEnumerable<Entry> In(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) => _entries.Values.Where(entry =>
-        entry.Write.Key.Span.SequenceCompareTo(start.Span) >= 0 && (end is not { } bound || entry.Write.Key.Span.SequenceCompareTo(bound.Span) < 0));
+    public IEnumerable<Entry> In(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end) =>
+        _entries.Values.Where(entry =>
+            entry.Write.Key.Span.SequenceCompareTo(start.Span) >= 0
+            && (end is not { } bound || entry.Write.Key.Span.SequenceCompareTo(bound.Span) < 0)
+        );
 
     /// <summary>Removes an applied proposal, unless the key already has a later one.</summary>
     public void Applied(KeyWrite write, Timestamp commit)

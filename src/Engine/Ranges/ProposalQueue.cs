@@ -14,11 +14,12 @@ namespace GrainDb.Engine.Ranges;
 /// <summary>
 /// The proposals of a leader that are not applied yet, in the order of the log, with the answers that wait for them.
 /// <para>
-/// A proposal ends in one of two ways. Either its record is committed, and <see cref="TryApplyNext"/> applies it. Or the log gives it up, and
-/// <see cref="TakeAll"/> removes it together with all later ones. The caller then completes it, after leaving the gate. After a crash the log decides which
-/// proposals exist.
+/// A proposal ends in one of two ways. Either its record is committed, and <see cref="TryApplyNext"/> applies it. Or
+/// the log gives it up, and <see cref="TakeAll"/> removes it together with all later ones. The caller then completes
+/// it, after leaving the gate. After a crash the log decides which proposals exist.
 /// </para>
-/// All members require the replica's gate. So evaluating a request, drawing its timestamp and proposing its record are one atomic step.
+/// All members require the replica's gate. So evaluating a request, drawing its timestamp and proposing its record are
+/// one atomic step.
 /// </summary>
 internal sealed class ProposalQueue(Leadership leadership)
 {
@@ -27,13 +28,15 @@ internal sealed class ProposalQueue(Leadership leadership)
 
     private readonly RangeReplica _replica = leadership.Replica;
 
-    // In LSN order. A waiting answer comes after the record for which it waits. So if there are any records, the first proposal has one.
+    // In LSN order. A waiting answer comes after the record for which it waits. So if there are any records, the first
+    // proposal has one.
     private readonly Queue<Proposal> _pending = new();
 
     // The number of pending proposals with a record of their own.
     private int _records;
 
-    // The number of pending records of repetitions. Only while there are any does a first attempt search the proposals for its id.
+    // The number of pending records of repetitions. Only while there are any does a first attempt search the proposals
+    // for its id.
     private int _repetitions;
 
     // The newest record, for which a new answer must wait.
@@ -49,7 +52,9 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <summary>The effect of the pending writes on their keys.</summary>
     public ProposalOverlay Overlay { get; } = new();
 
-    /// <summary>The effect of the pending records on transactions. The proposer of such a record must add it here.</summary>
+    /// <summary>
+    /// The effect of the pending records on transactions. The proposer of such a record must add it here.
+    /// </summary>
     public TransactionsAhead Ahead { get; } = new();
 
     /// <summary>Whether any record is pending.</summary>
@@ -62,7 +67,9 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="type">The type (<see cref="RangeRecordType"/>).</param>
     /// <param name="timestamp">The timestamp. It must have been drawn since the gate was taken.</param>
     /// <param name="payload">The payload. It is copied.</param>
-    /// <param name="writes">The record's writes; null for a record that is applied from its payload or changes nothing.</param>
+    /// <param name="writes">
+    /// The record's writes; null for a record that is applied from its payload or changes nothing.
+    /// </param>
     /// <param name="result">The answer once the record is committed.</param>
     /// <param name="gcThreshold">The GC threshold that the record sets; zero for none.</param>
     /// <param name="configuration">The configuration in the record; null for none.</param>
@@ -78,14 +85,21 @@ internal sealed class ProposalQueue(Leadership leadership)
         Timestamp gcThreshold = default,
         RangeConfiguration? configuration = null,
         TransactionalRecord? transactional = null,
-        LoggedWrite logged = default)
+        LoggedWrite logged = default
+    )
     {
         var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
         if (_payload.Capacity > KeptPayloadBytes)
             _payload = new();
         if (!isTaken)
             return null;
-        var proposal = new Proposal(lsn, timestamp, writes, result) { HasRecord = true, GcThreshold = gcThreshold, Transactional = transactional, Logged = logged };
+        var proposal = new Proposal(lsn, timestamp, writes, result)
+        {
+            HasRecord = true,
+            GcThreshold = gcThreshold,
+            Transactional = transactional,
+            Logged = logged,
+        };
         _pending.Enqueue(proposal);
         _records++;
         _repetitions += logged.IsRepetition ? 1 : 0;
@@ -103,10 +117,17 @@ internal sealed class ProposalQueue(Leadership leadership)
         return _payload;
     }
 
-    /// <summary>Returns why the log refused a record. It also refuses new records while it removes those that a full disk has refused.</summary>
-    public Failure WhyRefused() => leadership.Refusal ?? (leadership.WhyFull is { } full
-        ? leadership.FullDisk(full)
-        : RangeFailures.TryAgain(ErrorCode.Overloaded, $"the write queue of range {leadership.Range} is full"));
+    /// <summary>
+    /// Returns why the log refused a record. It also refuses new records while it removes those that a full disk has
+    /// refused.
+    /// </summary>
+    public Failure WhyRefused() =>
+        leadership.Refusal
+        ?? (
+            leadership.WhyFull is { } full
+                ? leadership.FullDisk(full)
+                : RangeFailures.TryAgain(ErrorCode.Overloaded, $"the write queue of range {leadership.Range} is full")
+        );
 
     /// <summary>Adds an answer to a request that repeats a pending one.</summary>
     public Task<WriteResult> Repeat(Proposal original, WriteResult result)
@@ -134,15 +155,17 @@ internal sealed class ProposalQueue(Leadership leadership)
     public Task WhenCommitted() => HasRecords ? WaitFor(Done) : Task.CompletedTask;
 
     /// <summary>
-    /// Returns an answer without a record of its own. If it depends on a proposal, it waits for that commit; otherwise it could describe something that never
-    /// happened. An answer based on committed data only needs a valid epoch.
+    /// Returns an answer without a record of its own. If it depends on a proposal, it waits for that commit; otherwise
+    /// it could describe something that never happened. An answer based on committed data only needs a valid epoch.
     /// </summary>
     public ValueTask<WriteResult> Answer(WriteResult result, bool dependsOnProposal) =>
         dependsOnProposal ? new(WaitFor(result))
         : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
         : new(ConfirmAsync(result));
 
-    /// <summary>Returns the newest version of a key in the order of the log, as a write at a timestamp finds it.</summary>
+    /// <summary>
+    /// Returns the newest version of a key in the order of the log, as a write at a timestamp finds it.
+    /// </summary>
     public NewestVersion FindNewest(ReadOnlyMemory<byte> key, Timestamp at)
     {
         if (Overlay.TryGet(key, out var proposed))
@@ -180,7 +203,9 @@ internal sealed class ProposalQueue(Leadership leadership)
     {
         List<Proposal> all = [.. _pending];
         foreach (var proposal in all)
-            proposal.Result = WriteResult.Failed((proposal.HasRecord || proposal.SharesRecord) && proposal.Lsn < firstNotSent ? unknown : notSent);
+            proposal.Result = WriteResult.Failed(
+                (proposal.HasRecord || proposal.SharesRecord) && proposal.Lsn < firstNotSent ? unknown : notSent
+            );
         _pending.Clear();
         (_records, _repetitions) = (0, 0);
         Overlay.Clear();
@@ -198,7 +223,8 @@ internal sealed class ProposalQueue(Leadership leadership)
     private async Task<WriteResult> ConfirmAsync(WriteResult result) =>
         await leadership.WhyNotConfirmedAsync() is { } unconfirmed ? WriteResult.Failed(unconfirmed) : result;
 
-    private static bool IsLive(bool tombstone, Timestamp expiresAt, Timestamp at) => !tombstone && (expiresAt.IsZero || expiresAt > at);
+    private static bool IsLive(bool tombstone, Timestamp expiresAt, Timestamp at) =>
+        !tombstone && (expiresAt.IsZero || expiresAt > at);
 
     private void Apply(Proposal proposal)
     {
@@ -209,10 +235,21 @@ internal sealed class ProposalQueue(Leadership leadership)
         if (proposal.Lsn <= _replica.AppliedLsn)
             return; // the next leader has already committed it
         if (proposal.Lsn != _replica.AppliedLsn.Next)
-            throw new InvalidDataException($"range {leadership.Range}: record {proposal.Lsn} cannot follow {_replica.AppliedLsn}");
+            throw new InvalidDataException(
+                $"range {leadership.Range}: record {proposal.Lsn} cannot follow {_replica.AppliedLsn}"
+            );
         if (proposal.Transactional is { } record)
         {
-            _replica.Apply(new WalRecord(record.Type, Flags: 0, leadership.Log!.Epoch, proposal.Lsn, proposal.Timestamp, record.Payload));
+            _replica.Apply(
+                new WalRecord(
+                    record.Type,
+                    Flags: 0,
+                    leadership.Log!.Epoch,
+                    proposal.Lsn,
+                    proposal.Timestamp,
+                    record.Payload
+                )
+            );
             return;
         }
 
@@ -226,7 +263,11 @@ internal sealed class ProposalQueue(Leadership leadership)
             _replica.Transactions.Writes.Expire(proposal.Timestamp);
         }
 
-        _replica.MarkApplied(proposal.Lsn, proposal.Timestamp, changed: proposal.Writes is not null || !proposal.GcThreshold.IsZero);
+        _replica.MarkApplied(
+            proposal.Lsn,
+            proposal.Timestamp,
+            changed: proposal.Writes is not null || !proposal.GcThreshold.IsZero
+        );
     }
 
     private void ApplyWrite(KeyWrite write, Timestamp commit)
@@ -234,7 +275,13 @@ internal sealed class ProposalQueue(Leadership leadership)
         var length = StoredValue.LengthOf(write);
         var stored = ArrayPool<byte>.Shared.Rent(length);
         StoredValue.Write(write, stored);
-        _replica.Store.Apply(write.Key.Span, commit, write.Kind == WriteKind.Delete, RangeWriteCodec.ExpiresAt(write, commit), stored.AsSpan(0, length));
+        _replica.Store.Apply(
+            write.Key.Span,
+            commit,
+            write.Kind == WriteKind.Delete,
+            RangeWriteCodec.ExpiresAt(write, commit),
+            stored.AsSpan(0, length)
+        );
         ArrayPool<byte>.Shared.Return(stored);
     }
 }

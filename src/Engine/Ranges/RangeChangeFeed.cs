@@ -10,12 +10,14 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Reads the changes of a range: all versions after a timestamp, up to one below which no new version can appear. That timestamp is the one that a read of the
-/// present gets, so it is at most milliseconds behind the clock. It is returned only if a read at it could be answered, so the next leader begins above it.
-/// While there are readers, the leader remembers the newest versions. For older ones it walks over all versions, in slices between other work.
+/// Reads the changes of a range: all versions after a timestamp, up to one below which no new version can appear. That
+/// timestamp is the one that a read of the present gets, so it is at most milliseconds behind the clock. It is returned
+/// only if a read at it could be answered, so the next leader begins above it. While there are readers, the leader
+/// remembers the newest versions. For older ones it walks over all versions, in slices between other work.
 /// <para>
-/// Public members may be called on any thread, without the replica's gate. Of the internal members, <see cref="TakeConcerned"/> and <see cref="Bound"/> require
-/// the gate, and the others must be called without it. After a crash, readers continue with the next leader from their last position.
+/// Public members may be called on any thread, without the replica's gate. Of the internal members,
+/// <see cref="TakeConcerned"/> and <see cref="Bound"/> require the gate, and the others must be called without it.
+/// After a crash, readers continue with the next leader from their last position.
 /// </para>
 /// </summary>
 public sealed class RangeChangeFeed
@@ -28,10 +30,12 @@ public sealed class RangeChangeFeed
     private readonly RangeReplica _replica;
     private readonly TimeProvider _time;
 
-    // The replica's gate guards the following fields. A reader that finds no changes joins the watchers before it leaves the gate, so it misses none.
+    // The replica's gate guards the following fields. A reader that finds no changes joins the watchers before it
+    // leaves the gate, so it misses none.
     private readonly ChangeWatchers _watchers = new();
 
-    // Each request of a feed renews its protection. Garbage collection stays below the versions that the feed has not delivered.
+    // Each request of a feed renews its protection. Garbage collection stays below the versions that the feed has not
+    // delivered.
     private readonly ChangeProtections _protections;
 
     // The store remembers its newest versions for at least RememberFor after this time.
@@ -100,7 +104,11 @@ public sealed class RangeChangeFeed
                 {
                     return await _leadership.WhyNotAnswerAsync(selection.UpTo) is { } unconfirmed
                         ? RangeChangesResult.Failed(unconfirmed)
-                        : new RangeChangesResult { Changes = selection.ToList().ConvertAll(ToChange), Resolved = selection.UpTo };
+                        : new RangeChangesResult
+                        {
+                            Changes = selection.ToList().ConvertAll(ToChange),
+                            Resolved = selection.UpTo,
+                        };
                 }
 
                 mayWait = await watcher.Task.WaitAsync(cancellationToken);
@@ -118,7 +126,9 @@ public sealed class RangeChangeFeed
         }
     }
 
-    /// <summary>Ends requests that have waited long enough, and stops remembering versions that no request needs.</summary>
+    /// <summary>
+    /// Ends requests that have waited long enough, and stops remembering versions that no request needs.
+    /// </summary>
     internal void Tick()
     {
         List<ChangeWatchers.Watcher>? overdue;
@@ -133,8 +143,11 @@ public sealed class RangeChangeFeed
         Wake(overdue, mayWait: false);
     }
 
-    /// <summary>Removes the watchers that the last applied records concern. The caller must wake them without the gate.</summary>
-    internal List<ChangeWatchers.Watcher>? TakeConcerned() => _watchers.Count == 0 ? null : _watchers.TakeConcerned(_replica.Store, Resolved());
+    /// <summary>
+    /// Removes the watchers that the last applied records concern. The caller must wake them without the gate.
+    /// </summary>
+    internal List<ChangeWatchers.Watcher>? TakeConcerned() =>
+        _watchers.Count == 0 ? null : _watchers.TakeConcerned(_replica.Store, Resolved());
 
     /// <summary>Wakes all watchers, so that they notice the end of the leadership.</summary>
     internal void WakeAll()
@@ -155,9 +168,13 @@ public sealed class RangeChangeFeed
     /// <summary>Returns the highest GC threshold that the connected feeds allow.</summary>
     internal Timestamp Bound(Timestamp threshold) => _protections.Bound(threshold);
 
-    private static bool HasResult(ChangeSelection selection, RangeChanges request) => selection.Count > 0 || selection.UpTo >= request.AtLeast;
+    private static bool HasResult(ChangeSelection selection, RangeChanges request) =>
+        selection.Count > 0 || selection.UpTo >= request.AtLeast;
 
-    /// <summary>Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp. Requires the gate.</summary>
+    /// <summary>
+    /// Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp. Requires the
+    /// gate.
+    /// </summary>
     private Failure? Check(RangeChanges request, Timestamp after)
     {
         if (_leadership.WhyNotServed(request.Generation) is { } refused)
@@ -174,14 +191,18 @@ public sealed class RangeChangeFeed
     }
 
     /// <summary>
-    /// Returns the timestamp up to which the applied versions are complete for good, provided that this leader is still valid. It is below every pending record
-    /// and every intent, because the versions of a transaction appear at or above its prepare timestamp. An intent counts from its proposal until its
-    /// resolution is applied. Requires the gate.
+    /// Returns the timestamp up to which the applied versions are complete for good, provided that this leader is still
+    /// valid. It is below every pending record and every intent, because the versions of a transaction appear at or
+    /// above its prepare timestamp. An intent counts from its proposal until its resolution is applied. Requires the
+    /// gate.
     /// </summary>
     private Timestamp Resolved()
     {
         var resolved = _proposals.OldestRecord is { } pending ? pending.Previous : _replica.Clock.Now();
-        return _replica.Transactions.Prepared.Oldest is { } prepared && prepared <= resolved && !TransactionFaults.FeedPastIntent
+        return
+            _replica.Transactions.Prepared.Oldest is { } prepared
+            && prepared <= resolved
+            && !TransactionFaults.FeedPastIntent
             ? prepared.Previous
             : resolved;
     }
@@ -214,15 +235,31 @@ public sealed class RangeChangeFeed
         var version = change.Version;
         var (contentType, value) = version.IsTombstone ? ("", default) : StoredValue.Read(version.Value);
         var transaction = StoredValue.ReadOrigin(version.Value.Span)?.Transaction ?? TransactionId.None;
-        return new(change.Key, version.Timestamp, version.IsTombstone, change.Previous, version.ExpiresAt, contentType, value, transaction);
+        return new(
+            change.Key,
+            version.Timestamp,
+            version.IsTombstone,
+            change.Previous,
+            version.ExpiresAt,
+            contentType,
+            value,
+            transaction
+        );
     }
 
-    private Failure Compacted(Timestamp after) => Failure.NotApplied(
-        ErrorCode.CursorCompacted, $"changes after {after} may have been removed (the GC threshold is {_replica.Store.GcThreshold}); read the keyspace again") with
-    {
-        GcThreshold = _replica.Store.GcThreshold,
-    };
+    private Failure Compacted(Timestamp after) =>
+        Failure.NotApplied(
+            ErrorCode.CursorCompacted,
+            $"changes after {after} may have been removed (the GC threshold is {_replica.Store.GcThreshold}); "
+                + "read the keyspace again"
+        ) with
+        {
+            GcThreshold = _replica.Store.GcThreshold,
+        };
 
     private Failure TooManyWatchers() =>
-        RangeFailures.TryAgain(ErrorCode.Overloaded, $"range {_leadership.Range} already has {ChangeWatchers.MaxWatchers} waiting readers, which is the limit");
+        RangeFailures.TryAgain(
+            ErrorCode.Overloaded,
+            $"range {_leadership.Range} already has {ChangeWatchers.MaxWatchers} waiting readers, which is the limit"
+        );
 }

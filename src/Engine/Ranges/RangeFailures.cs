@@ -14,9 +14,16 @@ internal static class RangeFailures
     public static Failure TooLarge(string detail) => Failure.NotApplied(ErrorCode.TransactionTooLarge, detail);
 
     /// <summary>A failure after which the same request may succeed one second later.</summary>
-    public static Failure TryAgain(ErrorCode code, string detail) => Failure.NotApplied(code, detail) with { RetryAfter = Pause };
+    public static Failure TryAgain(ErrorCode code, string detail) =>
+        Failure.NotApplied(code, detail) with
+        {
+            RetryAfter = Pause,
+        };
 
     /// <summary>The snapshot is too old, so its versions may have been collected. Requires the gate.</summary>
     public static Failure TooOld(Timestamp at, MvccStore store) =>
-        Failure.NotApplied(ErrorCode.SnapshotTooOld, $"{at} is below the GC threshold {store.GcThreshold}") with { GcThreshold = store.GcThreshold };
+        Failure.NotApplied(ErrorCode.SnapshotTooOld, $"{at} is below the GC threshold {store.GcThreshold}") with
+        {
+            GcThreshold = store.GcThreshold,
+        };
 }

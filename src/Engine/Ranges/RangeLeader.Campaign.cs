@@ -13,8 +13,8 @@ public sealed partial class RangeLeader
     private volatile string _heir = "";
 
     /// <summary>
-    /// The node that should lead instead if <see cref="StartAsync"/> failed: the present leader, or a node whose log is too far ahead of this one. Null if none is
-    /// known.
+    /// The node that should lead instead if <see cref="StartAsync"/> failed: the present leader, or a node whose log is
+    /// too far ahead of this one. Null if none is known.
     /// </summary>
     public string? SuggestedLeader => _campaign?.SuggestedLeader;
 
@@ -31,23 +31,34 @@ public sealed partial class RangeLeader
     public IReadOnlyList<ReplicaDescriptor> LostVoters => _leadership.Log?.LostVoters ?? [];
 
     /// <summary>The other replicas, with their progress and their last answers.</summary>
-    public IReadOnlyList<(ReplicaDescriptor Replica, Lsn Match, Lsn Applied, AppendOutcome? Last, string? Detail)> Peers => _leadership.Log?.Peers ?? [];
+    public IReadOnlyList<(
+        ReplicaDescriptor Replica,
+        Lsn Match,
+        Lsn Applied,
+        AppendOutcome? Last,
+        string? Detail
+    )> Peers => _leadership.Log?.Peers ?? [];
 
     /// <summary>Whether a quorum has recently confirmed this leader.</summary>
     public bool HasLease => _leadership.Log?.HasLease ?? false;
 
-    /// <summary>How long no quorum has confirmed this leader; zero while one does, and before the leader serves.</summary>
-    public TimeSpan UnconfirmedFor => _leadership is { IsStarting: false, Log: { } log } ? log.UnconfirmedFor : TimeSpan.Zero;
+    /// <summary>
+    /// How long no quorum has confirmed this leader; zero while one does, and before the leader serves.
+    /// </summary>
+    public TimeSpan UnconfirmedFor =>
+        _leadership is { IsStarting: false, Log: { } log } ? log.UnconfirmedFor : TimeSpan.Zero;
 
     /// <summary>Whether a voter has everything that this leader has sent.</summary>
     public bool IsCaughtUp(Guid replica) => _leadership.Log?.IsCaughtUp(replica) ?? false;
 
     /// <summary>Returns a voter that has everything and has free disk space; null if there is none.</summary>
-    public ReplicaDescriptor? FindCaughtUp() => Configuration.Members.FirstOrDefault(member => member.Id != _acceptor.Id && IsCaughtUp(member.Id));
+    public ReplicaDescriptor? FindCaughtUp() =>
+        Configuration.Members.FirstOrDefault(member => member.Id != _acceptor.Id && IsCaughtUp(member.Id));
 
     /// <summary>
-    /// Becomes the leader: a quorum promises a higher epoch, the most complete log is adopted, and the epoch's first record is committed together with
-    /// everything before it. Only then does the leader serve. <see cref="Tick"/> must be called meanwhile.
+    /// Becomes the leader: a quorum promises a higher epoch, the most complete log is adopted, and the epoch's first
+    /// record is committed together with everything before it. Only then does the leader serve. <see cref="Tick"/> must
+    /// be called meanwhile.
     /// </summary>
     /// <returns>Null if the leader serves, otherwise the reason why not.</returns>
     public async Task<Failure?> StartAsync()
@@ -63,14 +74,16 @@ public sealed partial class RangeLeader
             if (failure is not null)
                 Stop(failure);
             else if (Configuration.IsJoint)
-                _ = ChangeMembershipAsync(Configuration.Voters, _acceptor.Options.CampaignTimeout); // begun by a predecessor
+                // Begun by a predecessor.
+                _ = ChangeMembershipAsync(Configuration.Voters, _acceptor.Options.CampaignTimeout);
             return failure;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             var refusal = ToRefusal(exception);
             Stop(refusal);
-            _leadership.Log?.End(exception); // the leader may already serve, and others would have to wait for its lease
+            // The leader may already serve, and others would have to wait for its lease.
+            _leadership.Log?.End(exception);
             return refusal;
         }
     }
@@ -84,19 +97,30 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>
-    /// Changes the voters by joint consensus. New voters must exist, be empty, and have new ids. If this leader is not among the new voters, it stops
-    /// afterwards.
+    /// Changes the voters by joint consensus. New voters must exist, be empty, and have new ids. If this leader is not
+    /// among the new voters, it stops afterwards.
     /// </summary>
     /// <param name="voters">The new voters.</param>
-    /// <param name="patience">How long new voters may pause while they catch up, and how long each step may take to commit.</param>
+    /// <param name="patience">
+    /// How long new voters may pause while they catch up, and how long each step may take to commit.
+    /// </param>
     /// <returns>Null once the change is committed. If the outcome is unknown, it may still happen.</returns>
-    public Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan patience) => ChangeMembershipAsync(voters, patience, CancellationToken.None);
+    public Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan patience) =>
+        ChangeMembershipAsync(voters, patience, CancellationToken.None);
 
     /// <inheritdoc cref="ChangeMembershipAsync(ReplicaDescriptor[], TimeSpan)"/>
     /// <param name="voters">The new voters.</param>
-    /// <param name="patience">How long new voters may pause while they catch up, and how long each step may take to commit.</param>
-    /// <param name="catchingUp">Cancelled when the new voters are not wanted any more: unless they have caught up, the change is given up.</param>
-    public async Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan patience, CancellationToken catchingUp)
+    /// <param name="patience">
+    /// How long new voters may pause while they catch up, and how long each step may take to commit.
+    /// </param>
+    /// <param name="catchingUp">
+    /// Cancelled when the new voters are not wanted any more: unless they have caught up, the change is given up.
+    /// </param>
+    public async Task<Failure?> ChangeMembershipAsync(
+        ReplicaDescriptor[] voters,
+        TimeSpan patience,
+        CancellationToken catchingUp
+    )
     {
         if (_leadership.Log is not { } log)
             return _leadership.Refusal;
@@ -118,12 +142,23 @@ public sealed partial class RangeLeader
                 if (_leadership.WhyNotChangeVoters() is not null)
                     return null;
                 var (now, payload) = (_replica.Clock.Now(), ConfigurationCodec.Encode(configuration));
-                return _proposals.Propose(RangeRecordType.Configuration, now, payload, null, ProposalQueue.Done, configuration: configuration)?.Lsn;
+                return _proposals
+                    .Propose(
+                        RangeRecordType.Configuration,
+                        now,
+                        payload,
+                        null,
+                        ProposalQueue.Done,
+                        configuration: configuration
+                    )
+                    ?.Lsn;
             }
         }
     }
 
-    /// <summary>Stops like <see cref="DisposeAsync"/>, and tells the replicas which node will be asked to lead next.</summary>
+    /// <summary>
+    /// Stops like <see cref="DisposeAsync"/>, and tells the replicas which node will be asked to lead next.
+    /// </summary>
     /// <param name="heir">The node of a voter; empty for none.</param>
     public ValueTask HandOverAsync(string heir)
     {
@@ -131,16 +166,23 @@ public sealed partial class RangeLeader
         return DisposeAsync();
     }
 
-    /// <summary>No quorum will answer any more. So a stop does not wait for accepted requests, and they get an unknown outcome.</summary>
+    /// <summary>
+    /// No quorum will answer any more. So a stop does not wait for accepted requests, and they get an unknown outcome.
+    /// </summary>
     public void SkipDrain() => _drainSkipped.TrySetResult();
 
-    /// <summary>Stops: refuses new requests, waits until all accepted ones are answered, and releases the lease, so that another leader can begin at once.</summary>
+    /// <summary>
+    /// Stops: refuses new requests, waits until all accepted ones are answered, and releases the lease, so that another
+    /// leader can begin at once.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         Task drained;
         lock (_replica.Gate)
         {
-            _leadership.Stop(_leadership.Refusal ?? Failure.NotApplied(ErrorCode.RangeMoved, $"range {Range} is changing its leader"));
+            _leadership.Stop(
+                _leadership.Refusal ?? Failure.NotApplied(ErrorCode.RangeMoved, $"range {Range} is changing its leader")
+            );
             drained = _proposals.WhenCommitted();
         }
 
@@ -150,7 +192,11 @@ public sealed partial class RangeLeader
         if (_leadership.Log is { } log)
         {
             // Without a quorum this wait would never end. The remaining requests then get an unknown outcome.
-            await Task.WhenAny(drained, _drainSkipped.Task, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
+            await Task.WhenAny(
+                drained,
+                _drainSkipped.Task,
+                log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout)
+            );
             log.End(new DeposedException("it stopped") { HasSuccessor = false });
         }
 
@@ -201,14 +247,25 @@ public sealed partial class RangeLeader
         {
             if (IsStopped)
                 return _leadership.Refusal;
-            log = new ReplicatedLog(_acceptor, _transport, campaign.Epoch, Candidate, _options.Schedule, _options.Time, this);
+            log = new ReplicatedLog(
+                _acceptor,
+                _transport,
+                campaign.Epoch,
+                Candidate,
+                _options.Schedule,
+                _options.Time,
+                this
+            );
             log.SetReaders(NamedReaders);
             var now = _replica.Clock.Now();
             _leadership.Open(log, now);
             var header = new byte[RangeRecordType.LeaderStartHeaderBytes];
             BinaryPrimitives.WriteUInt64LittleEndian(header, campaign.LowWater.Value);
             byte[] payload = [.. header, .. ConfigurationCodec.Encode(log.Configuration)];
-            if (_proposals.Propose(RangeRecordType.LeaderStart, now, payload, null, ProposalQueue.Done) is not { } proposal)
+            if (
+                _proposals.Propose(RangeRecordType.LeaderStart, now, payload, null, ProposalQueue.Done)
+                is not { } proposal
+            )
                 return _proposals.WhyRefused();
             start = proposal;
         }
@@ -219,9 +276,11 @@ public sealed partial class RangeLeader
         var started = await start.Task;
         if (started.Failure is { } failure)
         {
-            log.End(new DeposedException("its first record was refused")); // it may have leases, and keeps the log from being truncated
+            // It may have leases, and keeps the log from being truncated.
+            log.End(new DeposedException("its first record was refused"));
 
-            // No client knows this record, so its outcome does not matter. Requests to this leader certainly have no effect.
+            // No client knows this record, so its outcome does not matter. Requests to this leader certainly have no
+            // effect.
             lock (_replica.Gate)
                 return failure.Outcome == Outcome.Unknown ? _leadership.Refusal : failure;
         }
@@ -248,13 +307,17 @@ public sealed partial class RangeLeader
         _ended.TrySetResult();
     }
 
-    /// <summary>Releases the lease, because the leader gives no more answers. Replicas ignore this if they have promised another epoch.</summary>
+    /// <summary>
+    /// Releases the lease, because the leader gives no more answers. Replicas ignore this if they have promised another
+    /// epoch.
+    /// </summary>
     private void ReleaseLease()
     {
         if (_leadership.Log is not { } log)
             return;
         var lowWater = _replica.Clock.Last;
-        foreach (var member in log.Configuration.Members.Union(Readers).OrderBy(member => member.Id == _acceptor.Id)) // this node's replica last, because its disk may hang
+        // This node's replica last, because its disk may hang.
+        foreach (var member in log.Configuration.Members.Union(Readers).OrderBy(member => member.Id == _acceptor.Id))
         {
             var notice = new ReleaseNotice(member.Id, log.Epoch, lowWater) { Heir = _heir };
             if (member.Id == _acceptor.Id)

@@ -8,8 +8,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Splitting the range. One record decides it. No transaction may be prepared at that moment, because other ranges know the transactions of a range by its id. From the record on, this leader answers
-/// nothing any more: the next leader of each part begins above everything that was read here.
+/// Splitting the range. One record decides it. No transaction may be prepared at that moment, because other ranges know
+/// the transactions of a range by its id. From the record on, this leader answers nothing any more: the next leader of
+/// each part begins above everything that was read here.
 /// </summary>
 public sealed partial class RangeLeader
 {
@@ -18,7 +19,10 @@ public sealed partial class RangeLeader
 
     private static readonly TimeSpan SplitRound = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Returns a key that divides the range into halves of about the same size; null if it has fewer than two keys. Takes some milliseconds per million versions.</summary>
+    /// <summary>
+    /// Returns a key that divides the range into halves of about the same size; null if it has fewer than two keys.
+    /// Takes some milliseconds per million versions.
+    /// </summary>
     public byte[]? FindMiddle()
     {
         lock (_replica.Gate)
@@ -26,13 +30,17 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>
-    /// Splits the range. Replicas of the new range must exist on the nodes of all voters, unfilled. The leadership is over afterwards, unless certainly
-    /// nothing happened. It is refused while the voters change, and they do not change before the new range is led.
+    /// Splits the range. Replicas of the new range must exist on the nodes of all voters, unfilled. The leadership is
+    /// over afterwards, unless certainly nothing happened. It is refused while the voters change, and they do not
+    /// change before the new range is led.
     /// </summary>
     /// <param name="key">The first key of the new range.</param>
     /// <param name="right">The new range.</param>
     /// <param name="voters">Its voters.</param>
-    /// <returns>Null if the range is split. If the outcome is unknown, the next leader knows it (<see cref="State.RangeReplica.Bound"/>).</returns>
+    /// <returns>
+    /// Null if the range is split. If the outcome is unknown, the next leader knows it
+    /// (<see cref="State.RangeReplica.Bound"/>).
+    /// </returns>
     public async Task<Failure?> SplitAsync(ReadOnlyMemory<byte> key, RangeId right, RangeConfiguration voters)
     {
         if (key.IsEmpty || !Descriptor.Contains(key.Span) || key.Span.SequenceEqual(Descriptor.Start))
@@ -41,7 +49,10 @@ public sealed partial class RangeLeader
         try
         {
             var started = _options.Time.GetTimestamp();
-            while (TryProposeSplit(new SplitCodec.Head(Descriptor.Generation + 1, key, right, voters), out var failure) is var proposal)
+            while (
+                TryProposeSplit(new SplitCodec.Head(Descriptor.Generation + 1, key, right, voters), out var failure)
+                    is var proposal
+            )
             {
                 if (failure is not null)
                     return failure;
@@ -52,7 +63,10 @@ public sealed partial class RangeLeader
                 }
 
                 if (_options.Time.GetElapsedTime(started) > SplitPatience)
-                    return RangeFailures.TryAgain(ErrorCode.Unavailable, $"transactions in range {Range} were not decided in time");
+                    return RangeFailures.TryAgain(
+                        ErrorCode.Unavailable,
+                        $"transactions in range {Range} were not decided in time"
+                    );
                 await Task.Delay(SplitRound, _options.Time);
             }
         }
@@ -72,7 +86,8 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>
-    /// Waits until the split is committed and a quorum knows it. So the new replicas are filled while the next leader of this range is elected, and not only after that.
+    /// Waits until the split is committed and a quorum knows it. So the new replicas are filled while the next leader
+    /// of this range is elected, and not only after that.
     /// </summary>
     private async Task SpreadAsync(Proposal split)
     {
@@ -87,14 +102,30 @@ public sealed partial class RangeLeader
     {
         lock (_replica.Gate)
         {
-            failure = _leadership.Refusal ?? (Decisions.IsClosed ? RangeFailures.Invalid("the keyspace is being deleted") : null) ?? WhyNotFilled(head.Voters);
+            failure = _leadership.Refusal
+                ?? (Decisions.IsClosed ? RangeFailures.Invalid("the keyspace is being deleted") : null)
+                ?? WhyNotFilled(head.Voters);
             _leadership.IsSplitting = true;
             if (failure is not null || (_transactions.HasPrepared && !SplittingFaults.SplitPrepared))
                 return null;
             var payload = _proposals.NewPayload();
             SplitCodec.Encode(head, payload);
-            var record = new TransactionalRecord(RangeRecordType.Split, payload.WrittenSpan.ToArray(), TransactionId.None);
-            if (_proposals.Propose(record.Type, _replica.Clock.Now(), record.Payload, null, ProposalQueue.Done, transactional: record) is not { } proposal)
+            var record = new TransactionalRecord(
+                RangeRecordType.Split,
+                payload.WrittenSpan.ToArray(),
+                TransactionId.None
+            );
+            if (
+                _proposals.Propose(
+                    record.Type,
+                    _replica.Clock.Now(),
+                    record.Payload,
+                    null,
+                    ProposalQueue.Done,
+                    transactional: record
+                )
+                is not { } proposal
+            )
             {
                 failure = _proposals.WhyRefused();
                 return null;
@@ -107,9 +138,19 @@ public sealed partial class RangeLeader
         }
     }
 
-    /// <summary>Returns why the replicas of the new range could not all be filled, each from the voter beside it; null if they could. Requires the gate.</summary>
-    private Failure? WhyNotFilled(RangeConfiguration voters) => SplittingFaults.ChangeVotersMeanwhile
-        || (HasSettledVoters && Configuration.Voters.Select(voter => voter.Node).ToHashSet().SetEquals(voters.Voters.Select(voter => voter.Node)))
+    /// <summary>
+    /// Returns why the replicas of the new range could not all be filled, each from the voter beside it; null if they
+    /// could. Requires the gate.
+    /// </summary>
+    private Failure? WhyNotFilled(RangeConfiguration voters) =>
+        SplittingFaults.ChangeVotersMeanwhile
+        || (
+            HasSettledVoters
+            && Configuration
+                .Voters.Select(voter => voter.Node)
+                .ToHashSet()
+                .SetEquals(voters.Voters.Select(voter => voter.Node))
+        )
             ? null
             : RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} is changing its nodes");
 }

@@ -16,7 +16,12 @@ public sealed partial class RangeLeader
             _leadership.Requests.Count(request.Writes is [var first, ..] ? first.Key : default);
             if (_checks.Check(request) is { } refused)
                 return new(WriteResult.Failed(refused));
-            if (request.Level == WriteLevel.Quorum && request.Idempotency is null && !_transactions.HasPrepared && _leadership.Log!.HasLease)
+            if (
+                request.Level == WriteLevel.Quorum
+                && request.Idempotency is null
+                && !_transactions.HasPrepared
+                && _leadership.Log!.HasLease
+            )
                 return _writes.Evaluate(request);
         }
 
@@ -24,8 +29,9 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>
-    /// Handles the slower cases. Without a valid lease, a quorum must first confirm the epoch. If a key has an intent, the write waits for it. With the level
-    /// "all", it waits for all voters afterwards; with "regions", for enough regions.
+    /// Handles the slower cases. Without a valid lease, a quorum must first confirm the epoch. If a key has an intent,
+    /// the write waits for it. With the level "all", it waits for all voters afterwards; with "regions", for enough
+    /// regions.
     /// </summary>
     private async ValueTask<WriteResult> WriteSlowlyAsync(RangeWrite request)
     {
@@ -33,14 +39,19 @@ public sealed partial class RangeLeader
         if (request.Level == WriteLevel.Quorum || result.Failure is not null)
             return result;
         var log = _leadership.Log!;
-        var lsn = log.Ended is null ? log.CommitLsn : new Lsn(ulong.MaxValue); // a successor committed it: nobody here knows which replicas have it
+        // A successor committed it: nobody here knows which replicas have it.
+        var lsn = log.Ended is null ? log.CommitLsn : new Lsn(ulong.MaxValue);
         var isAll = request.Level == WriteLevel.All;
-        await log.WaitUntilAsync(() => isAll ? log.HaveAll(lsn) : log.CountRegions(lsn, RegionOf) >= request.Regions, request.Patience);
+        await log.WaitUntilAsync(
+            () => isAll ? log.HaveAll(lsn) : log.CountRegions(lsn, RegionOf) >= request.Regions,
+            request.Patience
+        );
         return result with { Replicas = isAll ? log.Votes(lsn) : log.VotesWithReaders(lsn) };
     }
 
     /// <summary>Requires the gate.</summary>
-    private Attempted<WriteResult> Attempt(RangeWrite request, long patience) => _checks.Check(request) is { } refused
-        ? WriteResult.Failed(refused)
-        : _transactions.FindObstacle(request, patience) ?? new(_writes.Evaluate(request), null);
+    private Attempted<WriteResult> Attempt(RangeWrite request, long patience) =>
+        _checks.Check(request) is { } refused
+            ? WriteResult.Failed(refused)
+            : _transactions.FindObstacle(request, patience) ?? new(_writes.Evaluate(request), null);
 }

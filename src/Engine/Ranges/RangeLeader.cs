@@ -14,25 +14,33 @@ namespace GrainDb.Engine.Ranges;
 /// <summary>
 /// The leader of one range. It campaigns for leadership, and tells its parts which records are committed.
 /// <para>
-/// States: created → serving (<see cref="StartAsync"/>: a quorum has promised a higher epoch, the most complete log is adopted, and the epoch's first record is
-/// committed) → stopped (<see cref="DisposeAsync"/>: it refuses new requests, finishes accepted ones and releases the lease). It also ends if the replica
-/// follows another leader or the log fails. Several leaders may exist at once, but only one of them can commit anything.
+/// States: created → serving (<see cref="StartAsync"/>: a quorum has promised a higher epoch, the most complete log is
+/// adopted, and the epoch's first record is committed) → stopped (<see cref="DisposeAsync"/>: it refuses new requests,
+/// finishes accepted ones and releases the lease). It also ends if the replica follows another leader or the log fails.
+/// Several leaders may exist at once, but only one of them can commit anything.
 /// </para>
 /// <para>
-/// Invariants: commit timestamps grow with the LSN, and are above everything that earlier leaders wrote or let be read. A version is readable only after its
-/// record is committed. A read at a timestamp waits for all pending commits up to it. It is answered only if the lease was still valid, or a quorum confirmed
-/// the epoch, after its value was read. After a crash, everything acknowledged is in the logs of a quorum.
+/// Invariants: commit timestamps grow with the LSN, and are above everything that earlier leaders wrote or let be read.
+/// A version is readable only after its record is committed. A read at a timestamp waits for all pending commits up to
+/// it. It is answered only if the lease was still valid, or a quorum confirmed the epoch, after its value was read.
+/// After a crash, everything acknowledged is in the logs of a quorum.
 /// </para>
 /// <para>
-/// Callers use <see cref="IKeyRange"/> for a leader on their node as well as for a remote grain. So the leader has all operations, and passes them to its
-/// parts: <see cref="PlainWrites"/>, <see cref="LeaderReader"/>, <see cref="TransactionParticipant"/>, <see cref="TransactionDecisions"/>, <see cref="RangeChangeFeed"/>.
+/// Callers use <see cref="IKeyRange"/> for a leader on their node as well as for a remote grain. So the leader has all
+/// operations, and passes them to its parts: <see cref="PlainWrites"/>, <see cref="LeaderReader"/>,
+/// <see cref="TransactionParticipant"/>, <see cref="TransactionDecisions"/>, <see cref="RangeChangeFeed"/>.
 /// </para>
 /// <para>
-/// Public members may be called on any thread. All parts share the replica's gate, which is held only briefly and never across an await. So everything that one
-/// part does with the gate is atomic for the others. No task is completed and no caller's code runs while the gate is held.
+/// Public members may be called on any thread. All parts share the replica's gate, which is held only briefly and never
+/// across an await. So everything that one part does with the gate is atomic for the others. No task is completed and
+/// no caller's code runs while the gate is held.
 /// </para>
 /// </summary>
-public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, ReplicaAcceptor.IContender, IAsyncDisposable
+public sealed partial class RangeLeader
+    : IKeyRange,
+        IReplicatedLogObserver,
+        ReplicaAcceptor.IContender,
+        IAsyncDisposable
 {
     private readonly ReplicaAcceptor _acceptor;
     private readonly RangeReplica _replica;
@@ -112,7 +120,8 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     }
 
     /// <summary>The user's key of a routing key.</summary>
-    public ReadOnlyMemory<byte> ToUserKey(ReadOnlyMemory<byte> routingKey) => RoutingKey.ToUserKey(_options.Partitioning, routingKey);
+    public ReadOnlyMemory<byte> ToUserKey(ReadOnlyMemory<byte> routingKey) =>
+        RoutingKey.ToUserKey(_options.Partitioning, routingKey);
 
     /// <summary>What the keys of the recent requests say; null if there were too few.</summary>
     public RangeHeat? Heat
@@ -130,14 +139,18 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
         get
         {
             lock (_replica.Gate)
-                return Changes.Watchers > 0 ? TimeSpan.Zero : _options.Time.GetElapsedTime(_leadership.Requests.LastRequest);
+                return Changes.Watchers > 0
+                    ? TimeSpan.Zero
+                    : _options.Time.GetElapsedTime(_leadership.Requests.LastRequest);
         }
     }
 
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
     public string? WhyFull => _leadership.WhyFull;
 
-    /// <summary>Returns the oldest transactions that have been prepared for more than a second; null if there are none.</summary>
+    /// <summary>
+    /// Returns the oldest transactions that have been prepared for more than a second; null if there are none.
+    /// </summary>
     public UndecidedTransaction[]? FindUndecided() => _unfinished.FindUndecided();
 
     /// <summary>Reads a key if that is possible without waiting.</summary>
@@ -157,7 +170,8 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     public ValueTask<ExportPage> ExportAsync(RangeExport request) => _reader.ExportAsync(request);
 
     /// <inheritdoc/>
-    public ValueTask<Failure?> ImportAsync(RangeImport request) => VersionImport.RunAsync(_leadership, _proposals, request);
+    public ValueTask<Failure?> ImportAsync(RangeImport request) =>
+        VersionImport.RunAsync(_leadership, _proposals, request);
 
     /// <inheritdoc/>
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) => _reader.RefreshAsync(request);
@@ -231,15 +245,19 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
     }
 
     /// <summary>
-    /// Handles a failure of the log. After a full disk nothing pending was sent: all of it is removed, the leader continues, and the next write tries again.
-    /// Any other failure ends the leadership: sent records have an unknown outcome, all others certainly have no effect. If there is another leader, the outcome
-    /// of plain writes can still be found out (<see cref="SentWrites"/>). Transactions and requests with a key ask for theirs.
+    /// Handles a failure of the log. After a full disk nothing pending was sent: all of it is removed, the leader
+    /// continues, and the next write tries again. Any other failure ends the leadership: sent records have an unknown
+    /// outcome, all others certainly have no effect. If there is another leader, the outcome of plain writes can still
+    /// be found out (<see cref="SentWrites"/>). Transactions and requests with a key ask for theirs.
     /// </summary>
     void IReplicatedLogObserver.OnFailed(Exception exception, Lsn firstNotCommitted, Lsn firstNotSent)
     {
         List<Proposal> failed;
         List<Proposal> sent = [];
-        var unknown = Failure.Unknown(ErrorCode.OutcomeUnknown, $"range {Range} lost its leader during the write: {exception.Message}");
+        var unknown = Failure.Unknown(
+            ErrorCode.OutcomeUnknown,
+            $"range {Range} lost its leader during the write: {exception.Message}"
+        );
         lock (_replica.Gate)
         {
             var refusal = ToRefusal(exception);
@@ -247,7 +265,9 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
             if (exception is not DiskFullException)
                 _leadership.Stop(refusal);
             if (exception is DeposedException { HasSuccessor: true })
-                sent = failed.FindAll(proposal => proposal.Lsn < firstNotSent && proposal is { Writes: not null, Transactional: null });
+                sent = failed.FindAll(proposal =>
+                    proposal.Lsn < firstNotSent && proposal is { Writes: not null, Transactional: null }
+                );
         }
 
         _ = new SentWrites(_acceptor, Epoch).SettleAsync(sent, ToRefusal(exception), _options.Time);
@@ -272,10 +292,17 @@ public sealed partial class RangeLeader : IKeyRange, IReplicatedLogObserver, Rep
         return exception switch
         {
             DiskFullException => _leadership.FullDisk(exception.Message),
-            DeposedException => Failure.NotApplied(ErrorCode.RangeMoved, $"range {Range} has another leader: {exception.Message}"),
+            DeposedException => Failure.NotApplied(
+                ErrorCode.RangeMoved,
+                $"range {Range} has another leader: {exception.Message}"
+            ),
 
-            // If other replicas exist, they have the data that is damaged here. Only the damage of a single copy is reported as corruption.
-            _ => Failure.NotApplied(Configuration.Voters.Length > 1 ? ErrorCode.Unavailable : ErrorCode.Corruption, broken),
+            // If other replicas exist, they have the data that is damaged here. Only the damage of a single copy is
+            // reported as corruption.
+            _ => Failure.NotApplied(
+                Configuration.Voters.Length > 1 ? ErrorCode.Unavailable : ErrorCode.Corruption,
+                broken
+            ),
         };
     }
 }

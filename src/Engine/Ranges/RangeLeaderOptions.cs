@@ -11,7 +11,9 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Node">The node's stable name.</param>
 /// <param name="Region">The node's region.</param>
 /// <param name="MaxValueBytes">The largest value in bytes, up to <see cref="KeyLimits.AbsoluteMaxValueBytes"/>.</param>
-/// <param name="Nonce">A random number for each activation. It distinguishes a restarted leader from its predecessor.</param>
+/// <param name="Nonce">
+/// A random number for each activation. It distinguishes a restarted leader from its predecessor.
+/// </param>
 /// <param name="Schedule">Runs the flush loop on a thread that may block.</param>
 /// <param name="Time">The monotonic clock.</param>
 /// <param name="Recovery">Resolves transactions that stay prepared for too long.</param>
@@ -24,4 +26,5 @@ public sealed record RangeLeaderOptions(
     Guid Nonce,
     Action<Action> Schedule,
     TimeProvider Time,
-    ITransactionRecovery Recovery);
+    ITransactionRecovery Recovery
+);

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Finds the oldest snapshot that a running transaction may still use, from the recent reads. Garbage collection stays below it. A snapshot counts for at least
-/// <see cref="Window"/> after its last read, which is the longest life of a transaction, and for at most twice that time. The owner synchronizes.
+/// Finds the oldest snapshot that a running transaction may still use, from the recent reads. Garbage collection stays
+/// below it. A snapshot counts for at least <see cref="Window"/> after its last read, which is the longest life of a
+/// transaction, and for at most twice that time. The owner synchronizes.
 /// </summary>
 internal sealed class ReadProtection(TimeProvider time)
 {
@@ -21,7 +22,9 @@ internal sealed class ReadProtection(TimeProvider time)
         get
         {
             RemoveOld();
-            return _current is { } current && _previous is { } previous ? (current < previous ? current : previous) : _current ?? _previous;
+            return _current is { } current && _previous is { } previous
+                ? (current < previous ? current : previous)
+                : _current ?? _previous;
         }
     }
 

@@ -11,8 +11,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Validates requests before a range's leader evaluates them. Each check returns null if the request is valid. Records in the log must stay readable forever,
-/// so nothing invalid may be logged. Requires the replica's gate.
+/// Validates requests before a range's leader evaluates them. Each check returns null if the request is valid. Records
+/// in the log must stay readable forever, so nothing invalid may be logged. Requires the replica's gate.
 /// </summary>
 internal sealed class RequestChecks(Leadership leadership)
 {
@@ -31,20 +31,30 @@ internal sealed class RequestChecks(Leadership leadership)
         if (leadership.WhyNotServed(request.Generation) is { } refused)
             return refused;
         if (request.Writes.Length is 0 or > MaxWritesPerCommit)
-            return RangeFailures.Invalid($"{request.Writes.Length} writes in one commit; it must be 1 to {MaxWritesPerCommit}");
+            return RangeFailures.Invalid(
+                $"{request.Writes.Length} writes in one commit; it must be 1 to {MaxWritesPerCommit}"
+            );
         return CheckWrites(request.Writes, out _) ?? CheckStamp(request.Idempotency);
     }
 
-    public Failure? Check(RangePrepare request) => Check(request.Work) ?? (request.Participants.Length is 0 or > MaxParticipants
-        ? RangeFailures.Invalid($"{request.Participants.Length} participants; it must be 1 to {MaxParticipants}")
-        : null);
+    public Failure? Check(RangePrepare request) =>
+        Check(request.Work)
+        ?? (
+            request.Participants.Length is 0 or > MaxParticipants
+                ? RangeFailures.Invalid(
+                    $"{request.Participants.Length} participants; it must be 1 to {MaxParticipants}"
+                )
+                : null
+        );
 
     public Failure? Check(RangeCommit request)
     {
         if (Check(request.Work) is { } refused)
             return refused;
         if (request.Others.Length >= MaxParticipants)
-            return RangeFailures.Invalid($"{request.Others.Length} other participants; the limit is {MaxParticipants - 1}");
+            return RangeFailures.Invalid(
+                $"{request.Others.Length} other participants; the limit is {MaxParticipants - 1}"
+            );
         return request.Others.Length > 0 && request.Work.Writes.Length == 0
             ? RangeFailures.Invalid("the anchor of a transaction must have a write, because its record is the decision")
             : null;
@@ -57,16 +67,28 @@ internal sealed class RequestChecks(Leadership leadership)
         var transaction = request.Request;
         if (!transaction.AsOf.IsZero && transaction.AsOf != RangeTransact.KeepsExpiry)
             return RangeFailures.Invalid("a transaction in one range cannot have a snapshot in the past");
-        if (transaction.Writes.Count > TransactionLimits.MaxWrites || transaction.Reads.Count + transaction.Checks.Count > TransactionLimits.MaxReads)
-            return RangeFailures.TooLarge($"the limits are {TransactionLimits.MaxWrites} writes, and {TransactionLimits.MaxReads} reads and checks");
-        if (transaction.Writes.Count > 0 && (request.Transaction.IsNone || CheckDeadline(request.Transaction, request.Deadline) is not null))
+        if (
+            transaction.Writes.Count > TransactionLimits.MaxWrites
+            || transaction.Reads.Count + transaction.Checks.Count > TransactionLimits.MaxReads
+        )
+            return RangeFailures.TooLarge(
+                $"the limits are {TransactionLimits.MaxWrites} writes, "
+                    + $"and {TransactionLimits.MaxReads} reads and checks"
+            );
+        if (
+            transaction.Writes.Count > 0
+            && (request.Transaction.IsNone || CheckDeadline(request.Transaction, request.Deadline) is not null)
+        )
             return RangeFailures.Invalid("a transaction that writes needs an id and a valid deadline");
-        if (transaction.Checks.Any(check => !_descriptor.Contains(check.Key.Span))
-            || transaction.Reads.Any(read => !read.IsScan && !_descriptor.Contains(read.Start.Span)))
+        if (
+            transaction.Checks.Any(check => !_descriptor.Contains(check.Key.Span))
+            || transaction.Reads.Any(read => !read.IsScan && !_descriptor.Contains(read.Start.Span))
+        )
             return leadership.Moved();
         if (transaction.Reads.Any(read => read.IsScan && read.Limit is < 1 or > KeyLimits.MaxScanLimit))
             return RangeFailures.Invalid($"the limit of a scan must be 1 to {KeyLimits.MaxScanLimit}");
-        return CheckWrites([.. transaction.Writes.Select(write => write.Write)], out _) ?? CheckStamp(transaction.Idempotency);
+        return CheckWrites([.. transaction.Writes.Select(write => write.Write)], out _)
+            ?? CheckStamp(transaction.Idempotency);
     }
 
     private Failure? Check(TransactionWork work)
@@ -79,10 +101,20 @@ internal sealed class RequestChecks(Leadership leadership)
             return tooLate;
         var (writes, reads) = (work.Writes.Length, work.ReadKeys.Length + work.ReadIntervals.Length);
         if (writes > TransactionLimits.MaxWrites || reads > TransactionLimits.MaxReads)
-            return RangeFailures.TooLarge($"{writes} writes and {reads} reads; the limits are {TransactionLimits.MaxWrites} and {TransactionLimits.MaxReads}");
+            return RangeFailures.TooLarge(
+                $"{writes} writes and {reads} reads; "
+                    + $"the limits are {TransactionLimits.MaxWrites} and {TransactionLimits.MaxReads}"
+            );
         if (writes + reads == 0)
             return RangeFailures.Invalid("the transaction has neither reads nor writes in this range");
-        if (TransactionConflicts.FindOutside(_descriptor, work.Writes.Select(write => write.Key).Concat(work.ReadKeys), work.ReadIntervals) is { } divided)
+        if (
+            TransactionConflicts.FindOutside(
+                _descriptor,
+                work.Writes.Select(write => write.Key).Concat(work.ReadKeys),
+                work.ReadIntervals
+            ) is
+            { } divided
+        )
             return divided;
         if ((CheckWrites(work.Writes, out var bytes) ?? CheckStamp(work.Idempotency)) is { } invalid)
             return invalid;
@@ -100,7 +132,9 @@ internal sealed class RequestChecks(Leadership leadership)
             bytes += interval.Start.Length + (interval.End?.Length ?? 0);
         }
 
-        return bytes > MaxCommitBytes ? RangeFailures.TooLarge($"{bytes} bytes of writes and reads in one range; the limit is {MaxCommitBytes}") : null;
+        return bytes > MaxCommitBytes
+            ? RangeFailures.TooLarge($"{bytes} bytes of writes and reads in one range; the limit is {MaxCommitBytes}")
+            : null;
     }
 
     private Failure? CheckWrites(KeyWrite[] writes, out long bytes)
@@ -114,29 +148,46 @@ internal sealed class RequestChecks(Leadership leadership)
             if (!_descriptor.Contains(write.Key.Span))
                 return leadership.Moved();
             if (write.Key.Length is 0 or > KeyLimits.MaxKeyBytes + RoutingKey.HashBytes)
-                return Failure.NotApplied(ErrorCode.KeyTooLarge, $"the key has {write.Key.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}");
+                return Failure.NotApplied(
+                    ErrorCode.KeyTooLarge,
+                    $"the key has {write.Key.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}"
+                );
             if (write.Value.Length > maxValueBytes)
-                return Failure.NotApplied(ErrorCode.ValueTooLarge, $"the value has {write.Value.Length} bytes; the limit is {maxValueBytes}");
+                return Failure.NotApplied(
+                    ErrorCode.ValueTooLarge,
+                    $"the value has {write.Value.Length} bytes; the limit is {maxValueBytes}"
+                );
             if (write.ContentType.Length > KeyLimits.MaxContentTypeBytes || !Ascii.IsValid(write.ContentType))
-                return RangeFailures.Invalid($"the content type must be ASCII of at most {KeyLimits.MaxContentTypeBytes} characters");
+                return RangeFailures.Invalid(
+                    $"the content type must be ASCII of at most {KeyLimits.MaxContentTypeBytes} characters"
+                );
             bytes += write.Key.Length + write.Value.Length;
         }
 
         if (bytes > MaxCommitBytes)
-            return Failure.NotApplied(ErrorCode.RequestTooLarge, $"the commit has {bytes} bytes; the limit is {MaxCommitBytes}");
-        return writes.Length > 1 && HasDuplicates(writes) ? RangeFailures.Invalid("a commit can write each key only once") : null;
+            return Failure.NotApplied(
+                ErrorCode.RequestTooLarge,
+                $"the commit has {bytes} bytes; the limit is {MaxCommitBytes}"
+            );
+        return writes.Length > 1 && HasDuplicates(writes)
+            ? RangeFailures.Invalid("a commit can write each key only once")
+            : null;
     }
 
     private static bool HasDuplicates(KeyWrite[] writes) =>
         writes.Select(write => write.Key).Distinct(KeyComparer.Instance).Count() != writes.Length;
 
     /// <summary>
-    /// Checks that a transaction's deadline is not too late, because decisions about unknown transactions are only remembered for their longest possible life.
+    /// Checks that a transaction's deadline is not too late, because decisions about unknown transactions are only
+    /// remembered for their longest possible life.
     /// </summary>
     private Failure? CheckDeadline(TransactionId transaction, Timestamp deadline)
     {
         if (deadline > transaction.Began.Add(TransactionMemory.LongestLife))
-            return RangeFailures.Invalid($"the deadline {deadline} is more than {TransactionMemory.LongestLife} after the beginning {transaction.Began}");
+            return RangeFailures.Invalid(
+                $"the deadline {deadline} is more than {TransactionMemory.LongestLife} after the "
+                    + $"beginning {transaction.Began}"
+            );
         var clock = leadership.Replica.Clock;
         return transaction.Began > clock.Now().Add(clock.MaxOffset)
             ? RangeFailures.Invalid($"transaction {transaction} began too far ahead of this node's clock")
@@ -148,9 +199,14 @@ internal sealed class RequestChecks(Leadership leadership)
         if (stamp is null)
             return null;
         if (stamp.Key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength || !Ascii.IsValid(stamp.Key))
-            return RangeFailures.Invalid($"an idempotency key must have 1 to {TransactionLimits.MaxIdempotencyKeyLength} ASCII characters");
+            return RangeFailures.Invalid(
+                $"an idempotency key must have 1 to {TransactionLimits.MaxIdempotencyKeyLength} ASCII characters"
+            );
         return stamp.Answer.Length > TransactionLimits.MaxIdempotencyAnswerBytes
-            ? RangeFailures.Invalid($"the stored answer has {stamp.Answer.Length} bytes; the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}")
+            ? RangeFailures.Invalid(
+                $"the stored answer has {stamp.Answer.Length} bytes; "
+                    + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}"
+            )
             : null;
     }
 }

@@ -1,6 +1,9 @@
 namespace GrainDb.Engine.Ranges;
 
-/// <summary>The average requests per second over the last one to two periods of <see cref="Window"/>, and a sample of their keys. The owner synchronizes.</summary>
+/// <summary>
+/// The average requests per second over the last one to two periods of <see cref="Window"/>, and a sample of their
+/// keys. The owner synchronizes.
+/// </summary>
 internal sealed class RequestRate(TimeProvider time)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);

@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The requests that wait for the decision of a transaction in a range. The owner synchronizes, and completes the returned tasks without its lock. A request
-/// checks again after it wakes, whatever the reason.
+/// The requests that wait for the decision of a transaction in a range. The owner synchronizes, and completes the
+/// returned tasks without its lock. A request checks again after it wakes, whatever the reason.
 /// </summary>
 internal sealed class ResolutionWaiters
 {
@@ -27,7 +27,9 @@ internal sealed class ResolutionWaiters
     /// <summary>The transactions for which requests wait.</summary>
     public IEnumerable<TransactionId> Transactions => _waiters.Keys;
 
-    /// <summary>Completes when the transaction is resolved or the time is up. Must not be called if <see cref="IsFull"/>.</summary>
+    /// <summary>
+    /// Completes when the transaction is resolved or the time is up. Must not be called if <see cref="IsFull"/>.
+    /// </summary>
     public Task WaitAsync(TransactionId transaction, long now, long until)
     {
         if (!_waiters.TryGetValue(transaction, out var waiters))

@@ -90,12 +90,18 @@ internal sealed class ScanPage
     private void Take(MvccRow row)
     {
         var (contentType, value) = Request.KeysOnly ? ("", default) : StoredValue.Read(row.Version.Value);
-        Items.Add(new ScanItem(row.Key, row.Version.Timestamp, contentType, value) { ExpiresAt = row.Version.ExpiresAt });
+        Items.Add(
+            new ScanItem(row.Key, row.Version.Timestamp, contentType, value) { ExpiresAt = row.Version.ExpiresAt }
+        );
         BytesLeft -= row.Key.Length + value.Length;
     }
 
-    private bool Passes(ReadOnlyMemory<byte> routingKey) => Request.Filter is not { } filter || filter.Contains(RoutingKey.ToUserKey(_partitioning, routingKey).Span);
+    private bool Passes(ReadOnlyMemory<byte> routingKey) =>
+        Request.Filter is not { } filter || filter.Contains(RoutingKey.ToUserKey(_partitioning, routingKey).Span);
 
-    /// <summary>Returns the smallest key above <paramref name="key"/>. An interval with this exclusive end includes the key itself.</summary>
+    /// <summary>
+    /// Returns the smallest key above <paramref name="key"/>. An interval with this exclusive end includes the key
+    /// itself.
+    /// </summary>
     private static byte[] KeyAfter(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
 }

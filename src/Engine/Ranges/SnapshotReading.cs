@@ -38,7 +38,17 @@ internal static class SnapshotReading
     public static bool ScanSlice(MvccStore store, ScanPage page, Timestamp at)
     {
         var rows = page.BeginSlice(ScanSliceRows);
-        var resume = store.Scan(page.Start, page.End, page.End is not null, at, page.SliceLimit, page.BytesLeft, page.Request.Reverse, page.Request.KeysOnly, rows);
+        var resume = store.Scan(
+            page.Start,
+            page.End,
+            page.End is not null,
+            at,
+            page.SliceLimit,
+            page.BytesLeft,
+            page.Request.Reverse,
+            page.Request.KeysOnly,
+            rows
+        );
         return page.EndSlice(resume.ResumeKey, resume.Examined, MaxExaminedVersions);
     }
 }

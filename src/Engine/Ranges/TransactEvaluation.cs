@@ -9,7 +9,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Ranges;
 
-/// <summary>Evaluates a one-request transaction that needs only this range. Changes nothing. The caller holds the replica's gate.</summary>
+/// <summary>
+/// Evaluates a one-request transaction that needs only this range. Changes nothing. The caller holds the replica's
+/// gate.
+/// </summary>
 internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePartitioning partitioning)
 {
     /// <summary>Evaluates the checks and reads.</summary>
@@ -19,7 +22,13 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         var transaction = request.Request;
         var failed = new List<int>();
         var found = new List<TransactFound>();
-        result = new TransactResult { CommitTimestamp = state.At, Transaction = request.Transaction, FailedChecks = failed, Reads = found };
+        result = new TransactResult
+        {
+            CommitTimestamp = state.At,
+            Transaction = request.Transaction,
+            FailedChecks = failed,
+            Reads = found,
+        };
         for (var i = 0; i < transaction.Checks.Count; i++)
         {
             if (!WriteRules.Holds(transaction.Checks[i], state.Find(transaction.Checks[i].Key)))
@@ -37,10 +46,18 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             if (bytes < 0 || state.IsExhausted)
             {
                 return RangeFailures.TooLarge(
-                    $"the reads of the transaction exceed {KeyLimits.MaxScanPageBytes} bytes or {NewestState.MaxExamined} examined versions");
+                    $"the reads of the transaction exceed {KeyLimits.MaxScanPageBytes} bytes or "
+                        + $"{NewestState.MaxExamined} examined versions"
+                );
             }
 
-            found.Add(new TransactFound { Item = one.Item is { } key ? ToUser(key) : null, Rows = one.Rows is { } rows ? [.. rows.Select(ToUser)] : null });
+            found.Add(
+                new TransactFound
+                {
+                    Item = one.Item is { } key ? ToUser(key) : null,
+                    Rows = one.Rows is { } rows ? [.. rows.Select(ToUser)] : null,
+                }
+            );
         }
 
         result = result with { Committed = failed.Count == 0 };
@@ -48,19 +65,38 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     }
 
     /// <summary>
-    /// Evaluates a committed transaction again, because its answer was lost. It found the versions just below its commit timestamp, and these never change.
+    /// Evaluates a committed transaction again, because its answer was lost. It found the versions just below its
+    /// commit timestamp, and these never change.
     /// </summary>
-    /// <returns>Null if they were collected, or if one of them expired exactly at the commit, so that the transaction did not see it.</returns>
+    /// <returns>
+    /// Null if they were collected, or if one of them expired exactly at the commit, so that the transaction did not
+    /// see it.
+    /// </returns>
     public TransactResult? Recall(RangeTransact request, MvccStore store, Timestamp commit)
     {
         var state = new NewestState(store, new ProposalOverlay(), new Timestamp(commit.Value - 1));
         var transaction = request.Request with { Checks = [] };
-        if (!store.CanReadAt(state.At) || Read(request with { Request = transaction }, state, out var result) is not null
-            || MakeWrites(transaction, state, out _, out var increments) is not null)
+        if (
+            !store.CanReadAt(state.At)
+            || Read(request with { Request = transaction }, state, out var result) is not null
+            || MakeWrites(transaction, state, out _, out var increments) is not null
+        )
             return null;
-        var found = result.Reads.SelectMany(read => read.Rows ?? (read.Item is { } item ? [item] : []))
-            .Concat(transaction.Writes.Where(write => write.Increment is not null).Select(write => state.Find(write.Write.Key)).OfType<ScanItem>());
-        return found.Any(item => item.ExpiresAt == commit) ? null : result with { CommitTimestamp = commit, Increments = increments };
+        var found = result
+            .Reads.SelectMany(read => read.Rows ?? (read.Item is { } item ? [item] : []))
+            .Concat(
+                transaction
+                    .Writes.Where(write => write.Increment is not null)
+                    .Select(write => state.Find(write.Write.Key))
+                    .OfType<ScanItem>()
+            );
+        return found.Any(item => item.ExpiresAt == commit)
+            ? null
+            : result with
+            {
+                CommitTimestamp = commit,
+                Increments = increments,
+            };
     }
 
     /// <summary>Returns the writes, with the new values for increments.</summary>
@@ -68,8 +104,15 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     /// <param name="state">The state that the transaction finds.</param>
     /// <param name="writes">The writes in the order of the request.</param>
     /// <param name="increments">The new value for each increment; null for other writes.</param>
-    /// <returns>Null if all writes are possible, otherwise the reason why not. The reason depends on <paramref name="state"/>.</returns>
-    public static Failure? MakeWrites(TransactRequest transaction, NewestState state, out KeyWrite[] writes, out long?[] increments)
+    /// <returns>
+    /// Null if all writes are possible, otherwise the reason why not. The reason depends on <paramref name="state"/>.
+    /// </returns>
+    public static Failure? MakeWrites(
+        TransactRequest transaction,
+        NewestState state,
+        out KeyWrite[] writes,
+        out long?[] increments
+    )
     {
         writes = new KeyWrite[transaction.Writes.Count];
         increments = new long?[writes.Length];
@@ -81,7 +124,10 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
                 continue;
             if (Increment.Make(write, by.Value, state.Find(write.Key), state.At) is not var (put, sum))
             {
-                return Failure.NotApplied(ErrorCode.NotAnInteger, "an increment needs a 64-bit integer as the present value and as the result") with
+                return Failure.NotApplied(
+                    ErrorCode.NotAnInteger,
+                    "an increment needs a 64-bit integer as the present value and as the result"
+                ) with
                 {
                     Keys = [new ConflictKey("", write.Key)],
                 };
@@ -95,7 +141,8 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
 
     private ScanItem ToUser(ScanItem item) => item with { Key = RoutingKey.ToUserKey(partitioning, item.Key) };
 
-    private ReadOnlyMemory<byte> Clip(ReadOnlyMemory<byte> start) => start.Span.SequenceCompareTo(descriptor.Start) < 0 ? descriptor.Start : start;
+    private ReadOnlyMemory<byte> Clip(ReadOnlyMemory<byte> start) =>
+        start.Span.SequenceCompareTo(descriptor.Start) < 0 ? descriptor.Start : start;
 
     private ReadOnlyMemory<byte>? ClipEnd(ReadOnlyMemory<byte>? end) =>
         descriptor.End is { } bound && (end is not { } given || given.Span.SequenceCompareTo(bound) > 0) ? bound : end;

@@ -9,8 +9,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Finds what conflicts with a transaction, among applied records and proposals, because both come before it in the log. Changes nothing. Requires the
-/// replica's gate.
+/// Finds what conflicts with a transaction, among applied records and proposals, because both come before it in the
+/// log. Changes nothing. Requires the replica's gate.
 /// </summary>
 internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue proposals)
 {
@@ -26,9 +26,15 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     /// <summary>Whether any transaction is prepared or proposed to be.</summary>
     public bool HasPrepared => replica.Transactions.Prepared.Count + proposals.Ahead.Prepared.Count > 0;
 
-    /// <summary>Returns the intents on written or read keys, and the locks on written keys. Locks do not conflict with each other.</summary>
+    /// <summary>
+    /// Returns the intents on written or read keys, and the locks on written keys. Locks do not conflict with each
+    /// other.
+    /// </summary>
     public IEnumerable<Obstacle> Obstacles(
-        IEnumerable<ReadOnlyMemory<byte>> written, IEnumerable<ReadOnlyMemory<byte>> read, IEnumerable<RoutingInterval> intervals)
+        IEnumerable<ReadOnlyMemory<byte>> written,
+        IEnumerable<ReadOnlyMemory<byte>> read,
+        IEnumerable<RoutingInterval> intervals
+    )
     {
         foreach (var table in (IntentTable[])[replica.Transactions.Prepared, proposals.Ahead.Prepared])
         {
@@ -50,23 +56,37 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
 
             foreach (var interval in intervals)
             {
-                foreach (var (key, writer) in table.WritersIn(interval.Start, interval.End is null ? null : (ReadOnlyMemory<byte>?)interval.End))
+                foreach (
+                    var (key, writer) in table.WritersIn(
+                        interval.Start,
+                        interval.End is null ? null : (ReadOnlyMemory<byte>?)interval.End
+                    )
+                )
                     yield return new(writer, key);
             }
         }
     }
 
-    public IEnumerable<Obstacle> Obstacles(TransactionWork work) => Obstacles(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals);
+    public IEnumerable<Obstacle> Obstacles(TransactionWork work) =>
+        Obstacles(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals);
 
-    /// <summary>Returns the first transaction that conflicts; null if there is none. Callers check <see cref="HasPrepared"/> first, to save the enumeration.</summary>
+    /// <summary>
+    /// Returns the first transaction that conflicts; null if there is none. Callers check <see cref="HasPrepared"/>
+    /// first, to save the enumeration.
+    /// </summary>
     public PreparedTransaction? FindHolder(
-        IEnumerable<ReadOnlyMemory<byte>> written, IEnumerable<ReadOnlyMemory<byte>> read, IEnumerable<RoutingInterval> intervals) =>
-        Obstacles(written, read, intervals).Select(obstacle => obstacle.Holder).FirstOrDefault();
+        IEnumerable<ReadOnlyMemory<byte>> written,
+        IEnumerable<ReadOnlyMemory<byte>> read,
+        IEnumerable<RoutingInterval> intervals
+    ) => Obstacles(written, read, intervals).Select(obstacle => obstacle.Holder).FirstOrDefault();
 
     public PreparedTransaction? FindHolder(TransactionWork work) =>
         HasPrepared ? FindHolder(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals) : null;
 
-    /// <summary>Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins; otherwise null.</summary>
+    /// <summary>
+    /// Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins;
+    /// otherwise null.
+    /// </summary>
     public Failure? FindChanged(TransactionWork work)
     {
         var changed = new List<ReadOnlyMemory<byte>>();
@@ -83,30 +103,50 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
                 break;
             changed.AddRange(ProposedIn(interval, work.ReadTimestamp));
             rows.Clear();
-            replica.Store.Changes(interval.Start, interval.End, interval.End is not null, work.ReadTimestamp, Timestamp.Max, MaxKeys, rows);
+            replica.Store.Changes(
+                interval.Start,
+                interval.End,
+                interval.End is not null,
+                work.ReadTimestamp,
+                Timestamp.Max,
+                MaxKeys,
+                rows
+            );
             changed.AddRange(rows.Select(row => row.Key));
         }
 
         return changed.Count > 0 ? Changed(changed) : null;
     }
 
-    /// <summary>Returns a failure if the transaction changes only a part of a key that has expired since it was read; otherwise null.</summary>
+    /// <summary>
+    /// Returns a failure if the transaction changes only a part of a key that has expired since it was read; otherwise
+    /// null.
+    /// </summary>
     public static Failure? FindExpired(TransactionWork work, Timestamp at)
     {
-        var expired = work.Writes.Where(write => !write.ExpiresAt.IsZero && write.ExpiresAt <= at).Select(write => write.Key).ToList();
+        var expired = work
+            .Writes.Where(write => !write.ExpiresAt.IsZero && write.ExpiresAt <= at)
+            .Select(write => write.Key)
+            .ToList();
         return expired.Count > 0 ? Changed(expired) : null;
     }
 
     /// <summary>
-    /// Returns the timestamp at which this transaction has already written a key. It then committed, but its outcome is no longer stored. Null if no version
-    /// shows that.
+    /// Returns the timestamp at which this transaction has already written a key. It then committed, but its outcome is
+    /// no longer stored. Null if no version shows that.
     /// </summary>
     public Timestamp? FindOwn(TransactionWork work)
     {
         if (work.Writes.Length == 0)
             return null;
         var versions = new List<MvccVersion>();
-        replica.Store.ChangesOf(work.Writes[0].Key.Span, work.ReadTimestamp, Timestamp.Max, MaxOwnVersionsExamined, versions);
+        replica.Store.ChangesOf(
+            work.Writes[0].Key.Span,
+            work.ReadTimestamp,
+            Timestamp.Max,
+            MaxOwnVersionsExamined,
+            versions
+        );
         foreach (var version in versions)
         {
             if (StoredValue.ReadOrigin(version.Value.Span)?.Transaction == work.Transaction)
@@ -124,13 +164,22 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
         };
 
     /// <summary>
-    /// Returns a failure if a part of the transaction's work is not in the range; otherwise null. The range was split after the coordinator divided the work, so nothing of it may be done: an
-    /// interval would be validated only in part.
+    /// Returns a failure if a part of the transaction's work is not in the range; otherwise null. The range was split
+    /// after the coordinator divided the work, so nothing of it may be done: an interval would be validated only in
+    /// part.
     /// </summary>
-    public static Failure? FindOutside(RangeDescriptor range, IEnumerable<ReadOnlyMemory<byte>> keys, IEnumerable<RoutingInterval> intervals)
+    public static Failure? FindOutside(
+        RangeDescriptor range,
+        IEnumerable<ReadOnlyMemory<byte>> keys,
+        IEnumerable<RoutingInterval> intervals
+    )
     {
         return keys.Any(key => !range.Contains(key.Span)) || intervals.Any(IsOutside)
-            ? Refuse(ConflictReason.Split, $"range {range.Id} was split while the transaction was working; try again", [])
+            ? Refuse(
+                ConflictReason.Split,
+                $"range {range.Id} was split while the transaction was working; try again",
+                []
+            )
             : null;
 
         bool IsOutside(RoutingInterval interval)
@@ -143,11 +192,15 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     private static Failure Changed(List<ReadOnlyMemory<byte>> keys) =>
         Refuse(ConflictReason.Changed, "another commit changed keys that this transaction has read or writes", keys);
 
-    private IEnumerable<ReadOnlyMemory<byte>> ProposedIn(RoutingInterval interval, Timestamp after) => proposals.Overlay.Count == 0 ? [] : proposals.Overlay
-        .In(interval.Start, interval.End is null ? null : (ReadOnlyMemory<byte>?)interval.End)
-        .Where(entry => entry.Timestamp > after)
-        .Select(entry => entry.Write.Key);
+    private IEnumerable<ReadOnlyMemory<byte>> ProposedIn(RoutingInterval interval, Timestamp after) =>
+        proposals.Overlay.Count == 0
+            ? []
+            : proposals
+                .Overlay.In(interval.Start, interval.End is null ? null : (ReadOnlyMemory<byte>?)interval.End)
+                .Where(entry => entry.Timestamp > after)
+                .Select(entry => entry.Write.Key);
 
     private bool IsChanged(ReadOnlyMemory<byte> key, Timestamp after) =>
-        (proposals.Overlay.TryGet(key, out var proposed) && proposed.Timestamp > after) || replica.Store.HasVersionAbove(key.Span, after);
+        (proposals.Overlay.TryGet(key, out var proposed) && proposed.Timestamp > after)
+        || replica.Store.HasVersionAbove(key.Span, after);
 }

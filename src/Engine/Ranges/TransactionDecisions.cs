@@ -10,12 +10,12 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The outcomes of transactions in one range. It applies the decisions of others, answers for those that the range made as an anchor, and aborts transactions
-/// whose coordinator is lost.
+/// The outcomes of transactions in one range. It applies the decisions of others, answers for those that the range made
+/// as an anchor, and aborts transactions whose coordinator is lost.
 /// <para>
-/// Invariant: every leader of the range knows the commits that the range decided for others, until all of them have confirmed. So if a prepared transaction is
-/// unknown here, it has not committed; once its abort is in the log, it never will. After a failure with an unknown outcome, the same request returns the true
-/// outcome.
+/// Invariant: every leader of the range knows the commits that the range decided for others, until all of them have
+/// confirmed. So if a prepared transaction is unknown here, it has not committed; once its abort is in the log, it
+/// never will. After a failure with an unknown outcome, the same request returns the true outcome.
 /// </para>
 /// Public members may be called on any thread, without the replica's gate. All others require it.
 /// </summary>
@@ -52,7 +52,9 @@ public sealed class TransactionDecisions
         }
     }
 
-    /// <summary>The number of commits that this range decided for others and that these have not all confirmed.</summary>
+    /// <summary>
+    /// The number of commits that this range decided for others and that these have not all confirmed.
+    /// </summary>
     public int Unsettled
     {
         get
@@ -62,7 +64,9 @@ public sealed class TransactionDecisions
         }
     }
 
-    /// <summary>Whether the keyspace is being deleted. The range then neither prepares nor commits, so it need not be fenced.</summary>
+    /// <summary>
+    /// Whether the keyspace is being deleted. The range then neither prepares nor commits, so it need not be fenced.
+    /// </summary>
     internal bool IsClosed => State.IsClosed || _ahead.FindResolve(TransactionId.None) is not null;
 
     private TransactionState State => _replica.Transactions;
@@ -72,7 +76,11 @@ public sealed class TransactionDecisions
     {
         ArgumentNullException.ThrowIfNull(resolutions);
         if (resolutions.Length > ResolveCodec.MaxDecisions)
-            return new(RangeFailures.Invalid($"{resolutions.Length} decisions in one request; the limit is {ResolveCodec.MaxDecisions}"));
+            return new(
+                RangeFailures.Invalid(
+                    $"{resolutions.Length} decisions in one request; the limit is {ResolveCodec.MaxDecisions}"
+                )
+            );
         return _leadership.RunAsync(_ => Resolve(resolutions));
     }
 
@@ -84,7 +92,9 @@ public sealed class TransactionDecisions
     }
 
     /// <summary>See <see cref="IKeyRange.CloseAsync"/>.</summary>
-    /// <remarks>The range stays closed under later leaders. After a success, no intent in other ranges depends on this one.</remarks>
+    /// <remarks>
+    /// The range stays closed under later leaders. After a success, no intent in other ranges depends on this one.
+    /// </remarks>
     public async ValueTask<Failure?> CloseAsync()
     {
         if (await _leadership.RunAsync(_ => Close()) is { } failure)
@@ -97,7 +107,9 @@ public sealed class TransactionDecisions
             if (time.GetElapsedTime(started) > ClosePatience)
             {
                 return RangeFailures.TryAgain(
-                    ErrorCode.Unavailable, $"{left} commits of range {_leadership.Range} are not yet confirmed by all of their ranges");
+                    ErrorCode.Unavailable,
+                    $"{left} commits of range {_leadership.Range} are not yet confirmed by all of their ranges"
+                );
             }
 
             await Task.Delay(ClosePause, time);
@@ -107,17 +119,29 @@ public sealed class TransactionDecisions
     }
 
     /// <summary>
-    /// Returns the outcome of a transaction in this range. If it is unknown here, the range durably refuses to prepare or commit it from now on. A prepared
-    /// transaction waits for its decision. If every range has fenced a transaction, it can have no effect.
+    /// Returns the outcome of a transaction in this range. If it is unknown here, the range durably refuses to prepare
+    /// or commit it from now on. A prepared transaction waits for its decision. If every range has fenced a
+    /// transaction, it can have no effect.
     /// </summary>
-    /// <returns>The outcome; null in it if this range has fenced the transaction. Null if the transaction is prepared here, because its anchor decides.</returns>
-    public ValueTask<RangeDecision?> FenceAsync(TransactionId transaction) => _leadership.RunAsync(_ => Fence(transaction));
+    /// <returns>
+    /// The outcome; null in it if this range has fenced the transaction. Null if the transaction is prepared here,
+    /// because its anchor decides.
+    /// </returns>
+    public ValueTask<RangeDecision?> FenceAsync(TransactionId transaction) =>
+        _leadership.RunAsync(_ => Fence(transaction));
 
-    /// <summary>Returns the outcome of a transaction, if this range committed it or was told the decision, or if it certainly will never commit it.</summary>
+    /// <summary>
+    /// Returns the outcome of a transaction, if this range committed it or was told the decision, or if it certainly
+    /// will never commit it.
+    /// </summary>
     /// <param name="transaction">The transaction.</param>
-    /// <param name="outcome">The commit timestamp; zero if the transaction aborted; null if this range has not committed it and never will.</param>
-    /// <returns>Whether this leader knows the answer. A missing outcome proves something only after the transaction's deadline, by a clock above which later
-    /// leaders begin. Also, a commit must still be remembered, and none may be pending.</returns>
+    /// <param name="outcome">
+    /// The commit timestamp; zero if the transaction aborted; null if this range has not committed it and never will.
+    /// </param>
+    /// <returns>
+    /// Whether this leader knows the answer. A missing outcome proves something only after the transaction's deadline,
+    /// by a clock above which later leaders begin. Also, a commit must still be remembered, and none may be pending.
+    /// </returns>
     public bool TryFindOutcome(TransactionId transaction, out Timestamp? outcome)
     {
         Timestamp now;
@@ -134,38 +158,59 @@ public sealed class TransactionDecisions
                 return false;
         }
 
-        return now > TransactionDeadline.Of(transaction) && now <= TransactionDeadline.RememberedUntil(transaction) && _leadership.Log!.MayAnswer(now);
+        return now > TransactionDeadline.Of(transaction)
+            && now <= TransactionDeadline.RememberedUntil(transaction)
+            && _leadership.Log!.MayAnswer(now);
     }
 
     /// <summary>
-    /// Returns the known outcome of a transaction that asks to commit here: its commit, which may be pending, or a refusal because it was aborted. False if it
-    /// is undecided.
+    /// Returns the known outcome of a transaction that asks to commit here: its commit, which may be pending, or a
+    /// refusal because it was aborted. False if it is undecided.
     /// </summary>
     internal bool TryFindDecided(TransactionId transaction, [NotNullWhen(true)] out Task<WriteResult>? decided)
     {
-        decided = _ahead.FindCommit(transaction) is { } pending ? _proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })
-            : State.FindOutcome(transaction) is { IsZero: false } committed ? Task.FromResult(new WriteResult { Version = committed })
+        decided =
+            _ahead.FindCommit(transaction) is { } pending
+                ? _proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })
+            : State.FindOutcome(transaction) is { IsZero: false } committed
+                ? Task.FromResult(new WriteResult { Version = committed })
             : TransactionFaults.LatePrepare ? null
             : State.Decisions.Find(transaction) is not null ? Task.FromResult(Aborted())
-            : _ahead.FindResolve(transaction) is not null ? _proposals.Answer(Aborted(), dependsOnProposal: true).AsTask()
+            : _ahead.FindResolve(transaction) is not null
+                ? _proposals.Answer(Aborted(), dependsOnProposal: true).AsTask()
             : null;
         return decided is not null;
 
-        WriteResult Aborted() => WriteResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} was aborted"));
+        WriteResult Aborted() =>
+            WriteResult.Failed(
+                Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} was aborted")
+            );
     }
 
-    /// <summary>Returns why a transaction is refused because of its age: its abort may have been removed from memory early. Null if that is impossible.</summary>
-    internal Failure? WhyForgotten(TransactionId transaction) => transaction.Began <= State.Decisions.ForgottenUpTo
-        ? Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} began too long ago, because range {_leadership.Range} no longer stores all decisions from that time")
-        : null;
+    /// <summary>
+    /// Returns why a transaction is refused because of its age: its abort may have been removed from memory early. Null
+    /// if that is impossible.
+    /// </summary>
+    internal Failure? WhyForgotten(TransactionId transaction) =>
+        transaction.Began <= State.Decisions.ForgottenUpTo
+            ? Failure.NotApplied(
+                ErrorCode.TransactionExpired,
+                $"transaction {transaction} began too long ago, "
+                    + $"because range {_leadership.Range} no longer stores all decisions from that time"
+            )
+            : null;
 
     /// <summary>The transaction may have committed here, but its outcome is no longer stored.</summary>
     internal static Failure Forgotten(TransactionId transaction) =>
-        Failure.Unknown(ErrorCode.OutcomeUnknown, $"the outcome of transaction {transaction} is no longer stored") with { Transaction = transaction };
+        Failure.Unknown(ErrorCode.OutcomeUnknown, $"the outcome of transaction {transaction} is no longer stored") with
+        {
+            Transaction = transaction,
+        };
 
     /// <summary>
-    /// Logs new decisions. A decision about an unknown transaction is logged too, as long as it could still be prepared or committed here, so that this is then
-    /// refused. A transaction that committed here is never aborted. Notices about settled commits are logged once.
+    /// Logs new decisions. A decision about an unknown transaction is logged too, as long as it could still be prepared
+    /// or committed here, so that this is then refused. A transaction that committed here is never aborted. Notices
+    /// about settled commits are logged once.
     /// </summary>
     private Attempted<Failure?> Resolve(Resolution[] resolutions)
     {
@@ -176,16 +221,25 @@ public sealed class TransactionDecisions
         {
             if (!resolution.IsSettled && WhyImpossible(resolution) is { } impossible)
                 return impossible;
-            if ((_ahead.FindResolve(resolution.Transaction) ?? _ahead.FindCommit(resolution.Transaction)) is { } deciding)
+            if (
+                (_ahead.FindResolve(resolution.Transaction) ?? _ahead.FindCommit(resolution.Transaction)) is
+                { } deciding
+            )
                 pending = pending is null || deciding.Lsn > pending.Lsn ? deciding : pending;
-            else if (resolution.IsSettled ? State.Unsettled.Find(resolution.Transaction) is not null : IsNew(resolution.Transaction, now))
+            else if (
+                resolution.IsSettled
+                    ? State.Unsettled.Find(resolution.Transaction) is not null
+                    : IsNew(resolution.Transaction, now)
+            )
                 unlogged.Add(resolution);
         }
 
         // A new proposal comes after all pending ones, so waiting for one record is enough.
-        return LogFailure(unlogged.Count > 0 ? Propose([.. unlogged.DistinctBy(resolution => resolution.Transaction)])
+        return LogFailure(
+            unlogged.Count > 0 ? Propose([.. unlogged.DistinctBy(resolution => resolution.Transaction)])
             : pending is not null ? new(_proposals.Repeat(pending, ProposalQueue.Done))
-            : _proposals.Answer(ProposalQueue.Done, dependsOnProposal: false));
+            : _proposals.Answer(ProposalQueue.Done, dependsOnProposal: false)
+        );
     }
 
     private Attempted<RangeDecision> Decide(RangeDecide request)
@@ -204,8 +258,8 @@ public sealed class TransactionDecisions
         if (State.Decisions.Find(transaction) is { } decision)
             return new RangeDecision { Outcome = decision == Resolution.Fence ? Timestamp.Zero : decision };
 
-        // The outcome of a settled commit may no longer be stored. If the transaction is still prepared somewhere, its commit is not settled and therefore
-        // known.
+        // The outcome of a settled commit may no longer be stored. If the transaction is still prepared somewhere, its
+        // commit is not settled and therefore known.
         if (!request.IsPrepared && State.Commits.MayHaveForgotten(transaction))
             return RangeDecision.Failed(Forgotten(transaction));
         var now = _replica.Clock.Now();
@@ -220,7 +274,11 @@ public sealed class TransactionDecisions
             return new RangeDecision();
         return MayStillPrepare(transaction, now)
             ? Decided(Propose([new Resolution(transaction, Timestamp.Zero)]), Timestamp.Zero)
-            : RangeDecision.Failed(RangeFailures.Invalid($"transaction {transaction} cannot be decided, because it is over or has not begun"));
+            : RangeDecision.Failed(
+                RangeFailures.Invalid(
+                    $"transaction {transaction} cannot be decided, because it is over or has not begun"
+                )
+            );
 
         static Attempted<RangeDecision> Decided(ValueTask<WriteResult> logged, Timestamp outcome) =>
             Attempted<RangeDecision>.Once(logged, RangeDecision.Failed, _ => new RangeDecision { Outcome = outcome });
@@ -229,7 +287,10 @@ public sealed class TransactionDecisions
     private Attempted<RangeDecision?> Fence(TransactionId transaction)
     {
         if (_ahead.FindCommit(transaction) is { } committing)
-            return Fenced(new(_proposals.Repeat(committing, ProposalQueue.Done)), new RangeDecision { Outcome = committing.Timestamp });
+            return Fenced(
+                new(_proposals.Repeat(committing, ProposalQueue.Done)),
+                new RangeDecision { Outcome = committing.Timestamp }
+            );
         if (State.FindCommit(transaction) is { } committed)
             return new RangeDecision { Outcome = committed };
         if (FindPrepared(transaction) is not null)
@@ -242,7 +303,11 @@ public sealed class TransactionDecisions
             return RangeDecision.Failed(Forgotten(transaction));
         return MayStillPrepare(transaction, _replica.Clock.Now())
             ? Fenced(Propose([new Resolution(transaction, Resolution.Fence)]), new RangeDecision())
-            : RangeDecision.Failed(RangeFailures.Invalid($"transaction {transaction} cannot be fenced, because it is over or has not begun"));
+            : RangeDecision.Failed(
+                RangeFailures.Invalid(
+                    $"transaction {transaction} cannot be fenced, because it is over or has not begun"
+                )
+            );
 
         static Attempted<RangeDecision?> Fenced(ValueTask<WriteResult> logged, RangeDecision result) =>
             Attempted<RangeDecision?>.Once(logged, RangeDecision.Failed, _ => result);
@@ -253,47 +318,80 @@ public sealed class TransactionDecisions
         if (_ahead.FindResolve(TransactionId.None) is { } closing)
             return Attempted<Failure?>.After(closing.Task);
 
-        // The anchors of transactions that are prepared here decide them. A pending commit is applied before the closing record.
+        // The anchors of transactions that are prepared here decide them. A pending commit is applied before the
+        // closing record.
         return State.IsClosed ? (Failure?)null : LogFailure(Propose([Resolution.Closed]));
     }
 
-    private static Attempted<Failure?> LogFailure(ValueTask<WriteResult> logged) => Attempted<Failure?>.Once(logged, failure => failure, _ => null);
+    private static Attempted<Failure?> LogFailure(ValueTask<WriteResult> logged) =>
+        Attempted<Failure?>.Once(logged, failure => failure, _ => null);
 
     private ValueTask<WriteResult> Propose(Resolution[] resolutions)
     {
-        // The decisions were made elsewhere, so this range must accept their timestamps even beyond the maximum offset. Transactions that are not prepared here
-        // have no versions or locks here, so their timestamps do not matter.
+        // The decisions were made elsewhere, so this range must accept their timestamps even beyond the maximum offset.
+        // Transactions that are not prepared here have no versions or locks here, so their timestamps do not matter.
         foreach (var resolution in TransactionFaults.NoRaise ? [] : resolutions)
         {
-            if (FindPrepared(resolution.Transaction) is not null && !_replica.Clock.TryReceive(resolution.CommitTimestamp))
+            if (
+                FindPrepared(resolution.Transaction) is not null
+                && !_replica.Clock.TryReceive(resolution.CommitTimestamp)
+            )
                 _replica.Clock.Restore(resolution.CommitTimestamp);
         }
 
         var payload = _proposals.NewPayload();
         ResolveCodec.Encode(resolutions, payload);
-        var record = new TransactionalRecord(RangeRecordType.Resolve, payload.WrittenSpan.ToArray(), TransactionId.None) { Resolutions = resolutions };
-        if (_proposals.Propose(record.Type, _replica.Clock.Now(), record.Payload, null, ProposalQueue.Done, transactional: record) is not { } proposal)
+        var record = new TransactionalRecord(RangeRecordType.Resolve, payload.WrittenSpan.ToArray(), TransactionId.None)
+        {
+            Resolutions = resolutions,
+        };
+        if (
+            _proposals.Propose(
+                record.Type,
+                _replica.Clock.Now(),
+                record.Payload,
+                null,
+                ProposalQueue.Done,
+                transactional: record
+            )
+            is not { } proposal
+        )
             return new(WriteResult.Failed(_proposals.WhyRefused()));
         _ahead.AddResolve(resolutions, proposal);
         return new(proposal.Task);
     }
 
-    /// <summary>Returns why a decision cannot come from a correct coordinator. Logging it would stop every replica or make every clock wrong.</summary>
+    /// <summary>
+    /// Returns why a decision cannot come from a correct coordinator. Logging it would stop every replica or make every
+    /// clock wrong.
+    /// </summary>
     private Failure? WhyImpossible(Resolution resolution)
     {
         var commit = resolution.CommitTimestamp;
-        if (commit.IsZero || FindPrepared(resolution.Transaction) is not { } prepared || (commit >= prepared.Prepared && commit <= prepared.Deadline))
+        if (
+            commit.IsZero
+            || FindPrepared(resolution.Transaction) is not { } prepared
+            || (commit >= prepared.Prepared && commit <= prepared.Deadline)
+        )
             return null;
         return Failure.NotApplied(
-            ErrorCode.Internal, $"transaction {prepared.Id} prepared at {prepared.Prepared} until {prepared.Deadline} cannot have committed at {commit}");
+            ErrorCode.Internal,
+            $"transaction {prepared.Id} prepared at {prepared.Prepared} until {prepared.Deadline} "
+                + $"cannot have committed at {commit}"
+        );
     }
 
     private bool IsNew(TransactionId transaction, Timestamp now) =>
         FindPrepared(transaction) is not null
-        || ((State.FindCommit(transaction) ?? State.Decisions.Find(transaction)) is null && MayStillPrepare(transaction, now));
+        || (
+            (State.FindCommit(transaction) ?? State.Decisions.Find(transaction)) is null
+            && MayStillPrepare(transaction, now)
+        );
 
-    private PreparedTransaction? FindPrepared(TransactionId transaction) => State.Prepared.Find(transaction) ?? _ahead.Prepared.Find(transaction);
+    private PreparedTransaction? FindPrepared(TransactionId transaction) =>
+        State.Prepared.Find(transaction) ?? _ahead.Prepared.Find(transaction);
 
     private bool MayStillPrepare(TransactionId transaction, Timestamp now) =>
-        transaction.Began.Add(TransactionMemory.LongestLife) >= now && transaction.Began <= now.Add(_replica.Clock.MaxOffset);
+        transaction.Began.Add(TransactionMemory.LongestLife) >= now
+        && transaction.Began <= now.Add(_replica.Clock.MaxOffset);
 }

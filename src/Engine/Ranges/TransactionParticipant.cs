@@ -8,18 +8,25 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// A range's part in transactions. It prepares, commits transactions that need only this range, and decides as the anchor for those that are prepared in other
-/// ranges. See docs/protocols/transactions.md for the steps.
+/// A range's part in transactions. It prepares, commits transactions that need only this range, and decides as the
+/// anchor for those that are prepared in other ranges. See docs/protocols/transactions.md for the steps.
 /// <para>
-/// Invariants: an intent or lock is in the log before any other node learns of it, and remains until its decision is applied. Prepare and commit timestamps are
-/// above the transaction's snapshot, above every snapshot that was read here, and above every decision that was applied here. A decided or expired transaction
-/// never prepares or commits. After a failure with an unknown outcome, the same request returns the true outcome.
+/// Invariants: an intent or lock is in the log before any other node learns of it, and remains until its decision is
+/// applied. Prepare and commit timestamps are above the transaction's snapshot, above every snapshot that was read
+/// here, and above every decision that was applied here. A decided or expired transaction never prepares or commits.
+/// After a failure with an unknown outcome, the same request returns the true outcome.
 /// </para>
-/// It has no state of its own. Applied records are in the replica's state, proposals in the proposal queue, and waiting requests in
-/// <see cref="UnfinishedTransactions"/>. The async methods may be called on any thread, without the replica's gate. All others require it.
+/// It has no state of its own. Applied records are in the replica's state, proposals in the proposal queue, and waiting
+/// requests in <see cref="UnfinishedTransactions"/>. The async methods may be called on any thread, without the
+/// replica's gate. All others require it.
 /// </summary>
 internal sealed class TransactionParticipant(
-    Leadership leadership, ProposalQueue proposals, RequestChecks checks, UnfinishedTransactions unfinished, TransactionDecisions decisions)
+    Leadership leadership,
+    ProposalQueue proposals,
+    RequestChecks checks,
+    UnfinishedTransactions unfinished,
+    TransactionDecisions decisions
+)
 {
     private readonly RangeReplica _replica = leadership.Replica;
     private readonly TransactionsAhead _ahead = proposals.Ahead;
@@ -31,12 +38,15 @@ internal sealed class TransactionParticipant(
 
     private TransactionState State => _replica.Transactions;
 
-    /// <summary>Whether the limit of prepared transactions is reached. Further ones are refused until some are decided.</summary>
+    /// <summary>
+    /// Whether the limit of prepared transactions is reached. Further ones are refused until some are decided.
+    /// </summary>
     private bool IsFull =>
         State.Prepared.Count + _ahead.Prepared.Count >= TransactionMemory.MaxPreparedPerRange
         || State.Prepared.Bytes + _ahead.Prepared.Bytes >= TransactionMemory.MaxPreparedBytesPerRange;
 
-    private Failure KeyspaceIsBeingDeleted => Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"the keyspace of range {leadership.Range} is being deleted");
+    private Failure KeyspaceIsBeingDeleted =>
+        Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"the keyspace of range {leadership.Range} is being deleted");
 
     /// <summary>See <see cref="IKeyRange.PrepareAsync"/>.</summary>
     public ValueTask<PrepareResult> PrepareAsync(RangePrepare request)
@@ -67,31 +77,50 @@ internal sealed class TransactionParticipant(
     }
 
     /// <summary>
-    /// See <see cref="IKeyRange.TransactAsync"/>. Evaluated against the newest state in the order of the log, including proposals, like conditional writes. So
-    /// several transactions on one key can be in one batch. An answer waits for the proposals on which it depends.
+    /// See <see cref="IKeyRange.TransactAsync"/>. Evaluated against the newest state in the order of the log, including
+    /// proposals, like conditional writes. So several transactions on one key can be in one batch. An answer waits for
+    /// the proposals on which it depends.
     /// </summary>
     public ValueTask<TransactResult> TransactAsync(RangeTransact request)
     {
         ArgumentNullException.ThrowIfNull(request);
         lock (_replica.Gate)
         {
-            leadership.Requests.Count(request.Request is { Writes: [var write, ..] } ? write.Write.Key : request.Request is { Reads: [var read, ..] } ? read.Start : default);
+            leadership.Requests.Count(
+                request.Request is { Writes: [var write, ..] } ? write.Write.Key
+                : request.Request is { Reads: [var read, ..] } ? read.Start
+                : default
+            );
             if (checks.Check(request) is { } refused)
                 return new(TransactResult.Failed(refused));
-            if (!HasPrepared && leadership.Log!.HasLease && Transact(request, long.MaxValue) is { Blocked: null } attempted)
+            if (
+                !HasPrepared
+                && leadership.Log!.HasLease
+                && Transact(request, long.MaxValue) is { Blocked: null } attempted
+            )
                 return attempted.Answer;
         }
 
         return leadership.RunAsync(patience => Transact(request, patience));
     }
 
-    /// <summary>Returns the stored answer of a repeated write, or an intent or lock for which a plain write must wait. Null if the write can be evaluated.</summary>
+    /// <summary>
+    /// Returns the stored answer of a repeated write, or an intent or lock for which a plain write must wait. Null if
+    /// the write can be evaluated.
+    /// </summary>
     public Attempted<WriteResult>? FindObstacle(RangeWrite request, long patience)
     {
         if (FindStamp(request.Idempotency, TransactionId.None, patience) is { } stamp)
         {
             var repeated = new WriteResult { IsRepeated = true, ServedBy = leadership.ServedBy };
-            return stamp.To(record => repeated with { Version = record.Version, Existed = record.Existed, Answer = record.Answer });
+            return stamp.To(record =>
+                repeated with
+                {
+                    Version = record.Version,
+                    Existed = record.Existed,
+                    Answer = record.Answer,
+                }
+            );
         }
 
         if (HasPrepared && _conflicts.FindHolder(request.Writes.Select(write => write.Key), [], []) is { } holder)
@@ -100,7 +129,12 @@ internal sealed class TransactionParticipant(
     }
 
     /// <summary>Proposes a commit that can be found again by its transaction, its idempotency key, or both.</summary>
-    public ValueTask<WriteResult> ProposeCommit(CommitCodec.Head head, KeyWrite[] writes, Timestamp commit, WriteResult result)
+    public ValueTask<WriteResult> ProposeCommit(
+        CommitCodec.Head head,
+        KeyWrite[] writes,
+        Timestamp commit,
+        WriteResult result
+    )
     {
         var payload = proposals.NewPayload();
         CommitCodec.Encode(head, writes, commit, payload);
@@ -109,13 +143,19 @@ internal sealed class TransactionParticipant(
             StampKey = head.Stamp?.Key,
             IsForOthers = head.Others.Length > 0,
         };
-        if (proposals.Propose(record.Type, commit, record.Payload, writes, result, transactional: record) is not { } proposal)
+        if (
+            proposals.Propose(record.Type, commit, record.Payload, writes, result, transactional: record)
+            is not { } proposal
+        )
             return new(WriteResult.Failed(proposals.WhyRefused()));
         _ahead.AddCommit(head, proposal);
         return new(proposal.Task);
     }
 
-    private static ReadOnlyMemory<byte> KeyOf(TransactionWork work) => work.Writes is [var write, ..] ? write.Key : work.ReadKeys is [var read, ..] ? read : default;
+    private static ReadOnlyMemory<byte> KeyOf(TransactionWork work) =>
+        work.Writes is [var write, ..] ? write.Key
+        : work.ReadKeys is [var read, ..] ? read
+        : default;
 
     private Attempted<PrepareResult> Prepare(RangePrepare request, long patience)
     {
@@ -124,21 +164,33 @@ internal sealed class TransactionParticipant(
             return Prepared(new(proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })));
         if (State.Prepared.Find(work.Transaction) is { } prepared)
             return new PrepareResult { PrepareTimestamp = prepared.Prepared };
-        var isDecided = State.Decisions.Find(work.Transaction) is not null || _ahead.FindResolve(work.Transaction) is not null;
+        var isDecided =
+            State.Decisions.Find(work.Transaction) is not null || _ahead.FindResolve(work.Transaction) is not null;
         if (isDecided && !TransactionFaults.LatePrepare)
-            return PrepareResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {work.Transaction} is already decided"));
+            return PrepareResult.Failed(
+                Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {work.Transaction} is already decided")
+            );
         if (decisions.WhyForgotten(work.Transaction) is { } forgotten)
             return PrepareResult.Failed(forgotten);
         if (decisions.IsClosed)
             return PrepareResult.Failed(KeyspaceIsBeingDeleted);
         if (leadership.IsSplitting)
-            return PrepareResult.Failed(RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {leadership.Range} is being split"));
+            return PrepareResult.Failed(
+                RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {leadership.Range} is being split")
+            );
         if (IsFull)
-            return PrepareResult.Failed(RangeFailures.TryAgain(ErrorCode.Overloaded, $"range {leadership.Range} has too many prepared transactions"));
+            return PrepareResult.Failed(
+                RangeFailures.TryAgain(
+                    ErrorCode.Overloaded,
+                    $"range {leadership.Range} has too many prepared transactions"
+                )
+            );
         if (FindStamp(work.Idempotency, work.Transaction, patience) is { } stamp)
             return stamp.To(record => new PrepareResult { Repeated = record });
         if (_conflicts.FindHolder(work) is { } holder)
-            return CheckWaitDie(work, patience) is { } died ? PrepareResult.Failed(died) : unfinished.WaitFor<PrepareResult>(holder, patience);
+            return CheckWaitDie(work, patience) is { } died
+                ? PrepareResult.Failed(died)
+                : unfinished.WaitFor<PrepareResult>(holder, patience);
         if ((WhyNotAbove(work) ?? _conflicts.FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
@@ -151,16 +203,33 @@ internal sealed class TransactionParticipant(
         var payload = proposals.NewPayload();
         PrepareCodec.Encode(transaction, payload);
         var record = new TransactionalRecord(RangeRecordType.Prepare, payload.WrittenSpan.ToArray(), work.Transaction);
-        if (proposals.Propose(record.Type, at, record.Payload, null, new WriteResult { Version = at }, transactional: record) is not { } proposal)
+        if (
+            proposals.Propose(
+                record.Type,
+                at,
+                record.Payload,
+                null,
+                new WriteResult { Version = at },
+                transactional: record
+            )
+            is not { } proposal
+        )
             return PrepareResult.Failed(proposals.WhyRefused());
         _ahead.AddPrepare(transaction, proposal);
         return Prepared(new(proposal.Task));
 
-        Attempted<PrepareResult> Prepared(ValueTask<WriteResult> logged) => Attempted<PrepareResult>.Once(
-            logged, failure => PrepareResult.Failed(WithTransaction(failure, work.Transaction)), result => new PrepareResult { PrepareTimestamp = result.Version });
+        Attempted<PrepareResult> Prepared(ValueTask<WriteResult> logged) =>
+            Attempted<PrepareResult>.Once(
+                logged,
+                failure => PrepareResult.Failed(WithTransaction(failure, work.Transaction)),
+                result => new PrepareResult { PrepareTimestamp = result.Version }
+            );
     }
 
-    /// <summary>Commits. If the transaction is prepared in other ranges, it follows the wait-die rule; otherwise it can wait for any transaction.</summary>
+    /// <summary>
+    /// Commits. If the transaction is prepared in other ranges, it follows the wait-die rule; otherwise it can wait for
+    /// any transaction.
+    /// </summary>
     private Attempted<RangeCommitResult> Commit(RangeCommit request, long patience)
     {
         var work = request.Work;
@@ -168,13 +237,19 @@ internal sealed class TransactionParticipant(
         if (decisions.TryFindDecided(work.Transaction, out var decided))
             return Committed(new(decided));
         if (decisions.WhyForgotten(work.Transaction) is { } forgotten)
-            return RangeCommitResult.Failed(State.Commits.MayHaveForgotten(work.Transaction) ? TransactionDecisions.Forgotten(work.Transaction) : forgotten);
+            return RangeCommitResult.Failed(
+                State.Commits.MayHaveForgotten(work.Transaction)
+                    ? TransactionDecisions.Forgotten(work.Transaction)
+                    : forgotten
+            );
         if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, patience) is { } stamp)
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
             return Committed(TooLate(work, over));
         if (decisions.IsClosed)
-            return _conflicts.FindOwn(work) is { } before ? new RangeCommitResult { CommitTimestamp = before } : RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
+            return _conflicts.FindOwn(work) is { } before
+                ? new RangeCommitResult { CommitTimestamp = before }
+                : RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
         if (_conflicts.FindHolder(work) is { } holder)
         {
             return holdsElsewhere && !TransactionFaults.AnchorWaits && CheckWaitDie(work, patience) is { } died
@@ -185,7 +260,9 @@ internal sealed class TransactionParticipant(
         if ((WhyNotAbove(work) ?? (holdsElsewhere ? WhyNotDecide(request) : null)) is { } below)
             return RangeCommitResult.Failed(below);
         if (_conflicts.FindChanged(work) is { } changed)
-            return _conflicts.FindOwn(work) is { } own ? new RangeCommitResult { CommitTimestamp = own } : RangeCommitResult.Failed(changed);
+            return _conflicts.FindOwn(work) is { } own
+                ? new RangeCommitResult { CommitTimestamp = own }
+                : RangeCommitResult.Failed(changed);
         var at = _replica.Clock.Now();
         if (CheckDeadline(work.Deadline, at) is { } late)
             return Committed(TooLate(work, late));
@@ -194,7 +271,12 @@ internal sealed class TransactionParticipant(
         if (!request.Before.IsZero && at >= request.Before)
         {
             return RangeCommitResult.Failed(
-                TransactionConflicts.Refuse(ConflictReason.Changed, "a key in another range has expired, and this transaction changes only a part of it", []));
+                TransactionConflicts.Refuse(
+                    ConflictReason.Changed,
+                    "a key in another range has expired, and this transaction changes only a part of it",
+                    []
+                )
+            );
         }
 
         if (FindMismatch(work.Writes, at) is var (mismatch, isProposed))
@@ -203,10 +285,21 @@ internal sealed class TransactionParticipant(
         if (work.Writes.Length == 0)
             return Committed(proposals.Answer(result, dependsOnProposal: proposals.HasRecords));
         var existed = proposals.FindNewest(work.Writes[0].Key, at).Exists;
-        return Committed(ProposeCommit(new(work.Transaction, work.Deadline, work.Idempotency, existed, request.Others), work.Writes, at, result));
+        return Committed(
+            ProposeCommit(
+                new(work.Transaction, work.Deadline, work.Idempotency, existed, request.Others),
+                work.Writes,
+                at,
+                result
+            )
+        );
 
-        Attempted<RangeCommitResult> Committed(ValueTask<WriteResult> logged) => Attempted<RangeCommitResult>.Once(
-            logged, failure => RangeCommitResult.Failed(WithTransaction(failure, work.Transaction)), done => new RangeCommitResult { CommitTimestamp = done.Version });
+        Attempted<RangeCommitResult> Committed(ValueTask<WriteResult> logged) =>
+            Attempted<RangeCommitResult>.Once(
+                logged,
+                failure => RangeCommitResult.Failed(WithTransaction(failure, work.Transaction)),
+                done => new RangeCommitResult { CommitTimestamp = done.Version }
+            );
     }
 
     private Attempted<TransactResult> Transact(RangeTransact request, long patience)
@@ -216,10 +309,19 @@ internal sealed class TransactionParticipant(
             return repeated;
         if (decisions.IsClosed)
             return TransactResult.Failed(KeyspaceIsBeingDeleted);
-        if (HasPrepared && _conflicts.FindHolder(
-            transaction.Writes.Select(write => write.Write.Key),
-            transaction.Checks.Select(check => check.Key).Concat(transaction.Reads.Where(read => !read.IsScan).Select(read => read.Start)),
-            transaction.Reads.Where(read => read.IsScan).Select(read => new RoutingInterval(read.Start.ToArray(), read.End?.ToArray()))) is { } holder)
+        if (
+            HasPrepared
+            && _conflicts.FindHolder(
+                transaction.Writes.Select(write => write.Write.Key),
+                transaction
+                    .Checks.Select(check => check.Key)
+                    .Concat(transaction.Reads.Where(read => !read.IsScan).Select(read => read.Start)),
+                transaction
+                    .Reads.Where(read => read.IsScan)
+                    .Select(read => new RoutingInterval(read.Start.ToArray(), read.End?.ToArray()))
+            )
+                is { } holder
+        )
         {
             return unfinished.WaitFor<TransactResult>(holder, patience);
         }
@@ -240,20 +342,37 @@ internal sealed class TransactionParticipant(
         {
             if (!TransactAnswer.TryEncode(result.Reads, increments, out var answer))
             {
-                return TransactResult.Failed(RangeFailures.TooLarge(
-                    $"the answer is too large to be stored with the idempotency key; the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes"));
+                return TransactResult.Failed(
+                    RangeFailures.TooLarge(
+                        "the answer is too large to be stored with the idempotency key; "
+                            + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes"
+                    )
+                );
             }
 
             stamp = stamp with { Answer = answer };
         }
 
-        return Answered(ProposeCommit(new(request.Transaction, request.Deadline, stamp, Existed: false), writes, at, new WriteResult { Version = at }));
+        return Answered(
+            ProposeCommit(
+                new(request.Transaction, request.Deadline, stamp, Existed: false),
+                writes,
+                at,
+                new WriteResult { Version = at }
+            )
+        );
 
-        Attempted<TransactResult> Answered(ValueTask<WriteResult> logged) => Attempted<TransactResult>.Once(
-            logged, lost => TransactResult.Failed(WithTransaction(lost, request.Transaction)), _ => result);
+        Attempted<TransactResult> Answered(ValueTask<WriteResult> logged) =>
+            Attempted<TransactResult>.Once(
+                logged,
+                lost => TransactResult.Failed(WithTransaction(lost, request.Transaction)),
+                _ => result
+            );
     }
 
-    /// <summary>Returns the answer if the same transaction, or another one for the same request, has already committed.</summary>
+    /// <summary>
+    /// Returns the answer if the same transaction, or another one for the same request, has already committed.
+    /// </summary>
     private Attempted<TransactResult>? FindRepeated(RangeTransact request, long patience)
     {
         if (FindStamp(request.Request.Idempotency, TransactionId.None, patience) is { } stamp)
@@ -261,7 +380,10 @@ internal sealed class TransactionParticipant(
         if (decisions.TryFindDecided(request.Transaction, out var decided))
         {
             return Attempted<TransactResult>.Once(
-                new(decided), failure => TransactResult.Failed(WithTransaction(failure, request.Transaction)), done => Recall(request, done.Version));
+                new(decided),
+                failure => TransactResult.Failed(WithTransaction(failure, request.Transaction)),
+                done => Recall(request, done.Version)
+            );
         }
 
         if (State.Commits.MayHaveForgotten(request.Transaction))
@@ -271,13 +393,21 @@ internal sealed class TransactionParticipant(
         return null;
     }
 
-    /// <summary>Returns the answer of a transaction that has committed, with its reads if they can be found again. Takes the gate.</summary>
+    /// <summary>
+    /// Returns the answer of a transaction that has committed, with its reads if they can be found again. Takes the
+    /// gate.
+    /// </summary>
     private TransactResult Recall(RangeTransact request, Timestamp commit)
     {
         lock (_replica.Gate)
         {
             return (leadership.Refusal is null ? _evaluation.Recall(request, _replica.Store, commit) : null)
-                ?? new TransactResult { Committed = true, CommitTimestamp = commit, Transaction = request.Transaction };
+                ?? new TransactResult
+                {
+                    Committed = true,
+                    CommitTimestamp = commit,
+                    Transaction = request.Transaction,
+                };
         }
     }
 
@@ -286,7 +416,12 @@ internal sealed class TransactionParticipant(
         if (!TransactAnswer.TryDecode(record.Answer, out var reads, out var increments))
         {
             return TransactResult.Failed(
-                new Failure(ErrorCode.Internal, Outcome.Applied, $"the request took effect at {record.Version}, but its answer is unreadable"));
+                new Failure(
+                    ErrorCode.Internal,
+                    Outcome.Applied,
+                    $"the request took effect at {record.Version}, but its answer is unreadable"
+                )
+            );
         }
 
         return new TransactResult
@@ -300,76 +435,129 @@ internal sealed class TransactionParticipant(
         };
     }
 
-    /// <summary>Applies wait-die: among transactions that hold something, only older ones wait for younger ones. So there are no deadlocks.</summary>
+    /// <summary>
+    /// Applies wait-die: among transactions that hold something, only older ones wait for younger ones. So there are no
+    /// deadlocks.
+    /// </summary>
     private Failure? CheckWaitDie(TransactionWork work, long patience)
     {
         // A conflict would make the client try again at once.
-        if (_conflicts.Obstacles(work).Select(obstacle => unfinished.WhyCutOff(obstacle.Holder)).FirstOrDefault(failure => failure is not null) is { } cutOff)
+        if (
+            _conflicts
+                .Obstacles(work)
+                .Select(obstacle => unfinished.WhyCutOff(obstacle.Holder))
+                .FirstOrDefault(failure => failure is not null) is
+            { } cutOff
+        )
             return cutOff;
-        if (!leadership.IsOver(patience) && !_conflicts.Obstacles(work).Any(obstacle => obstacle.Holder.Id < work.Transaction))
+        if (
+            !leadership.IsOver(patience)
+            && !_conflicts.Obstacles(work).Any(obstacle => obstacle.Holder.Id < work.Transaction)
+        )
             return null;
         var keys = _conflicts.Obstacles(work).Select(obstacle => obstacle.Key);
-        return TransactionConflicts.Refuse(ConflictReason.Undecided, "an undecided transaction holds the same keys", keys);
+        return TransactionConflicts.Refuse(
+            ConflictReason.Undecided,
+            "an undecided transaction holds the same keys",
+            keys
+        );
     }
 
-    /// <summary>Raises the clock above the transaction's snapshot, and returns why the snapshot cannot be used, or null.</summary>
+    /// <summary>
+    /// Raises the clock above the transaction's snapshot, and returns why the snapshot cannot be used, or null.
+    /// </summary>
     private Failure? WhyNotAbove(TransactionWork work)
     {
         if (!TransactionFaults.BelowReadTimestamp && !_replica.Clock.TryReceive(work.ReadTimestamp))
             return RangeFailures.Invalid($"{work.ReadTimestamp} is too far ahead of this node's clock");
-        return _replica.Store.CanReadAt(work.ReadTimestamp) ? null : RangeFailures.TooOld(work.ReadTimestamp, _replica.Store);
+        return _replica.Store.CanReadAt(work.ReadTimestamp)
+            ? null
+            : RangeFailures.TooOld(work.ReadTimestamp, _replica.Store);
     }
 
-    /// <summary>Returns why this range cannot decide for others now; null if it can. Raises the clock above their prepare timestamps.</summary>
+    /// <summary>
+    /// Returns why this range cannot decide for others now; null if it can. Raises the clock above their prepare
+    /// timestamps.
+    /// </summary>
     private Failure? WhyNotDecide(RangeCommit request)
     {
         if (State.Unsettled.Count + _ahead.Unsettled >= TransactionMemory.MaxUnsettledPerRange)
         {
             return RangeFailures.TryAgain(
-                ErrorCode.Overloaded, $"range {leadership.Range} has too many commits that other ranges have not confirmed yet");
+                ErrorCode.Overloaded,
+                $"range {leadership.Range} has too many commits that other ranges have not confirmed yet"
+            );
         }
 
         return TransactionFaults.AnchorBelowPrepares || _replica.Clock.TryReceive(request.After)
             ? null
-            : Failure.NotApplied(ErrorCode.Unavailable, $"the prepare timestamp {request.After} of another range is too far ahead of this node's clock");
+            : Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"the prepare timestamp {request.After} of another range is too far ahead of this node's clock"
+            );
     }
 
-    private static Failure? CheckDeadline(Timestamp deadline, Timestamp at) => at <= deadline || TransactionFaults.NoDeadline
-        ? null
-        : Failure.NotApplied(ErrorCode.TransactionExpired, $"the transaction's deadline {deadline} has passed; it is {at} now");
+    private static Failure? CheckDeadline(Timestamp deadline, Timestamp at) =>
+        at <= deadline || TransactionFaults.NoDeadline
+            ? null
+            : Failure.NotApplied(
+                ErrorCode.TransactionExpired,
+                $"the transaction's deadline {deadline} has passed; it is {at} now"
+            );
 
     /// <summary>
-    /// Answers a commit after its deadline. It certainly did not happen if its outcome would still be stored. It never will happen once later leaders begin
-    /// above the deadline, which the answer waits for.
+    /// Answers a commit after its deadline. It certainly did not happen if its outcome would still be stored. It never
+    /// will happen once later leaders begin above the deadline, which the answer waits for.
     /// </summary>
     private ValueTask<WriteResult> TooLate(TransactionWork work, Failure late) =>
-        _replica.Clock.Last > work.Deadline.Add(TransactionLimits.RetryWindow) || State.Commits.MayHaveForgotten(work.Transaction)
+        _replica.Clock.Last > work.Deadline.Add(TransactionLimits.RetryWindow)
+        || State.Commits.MayHaveForgotten(work.Transaction)
             ? new(WriteResult.Failed(TransactionDecisions.Forgotten(work.Transaction)))
             : proposals.Answer(WriteResult.Failed(late), dependsOnProposal: false);
 
-    /// <summary>Returns the refusal of the first write whose condition is false, and whether it depends on a proposal; null if all conditions are true.</summary>
+    /// <summary>
+    /// Returns the refusal of the first write whose condition is false, and whether it depends on a proposal; null if
+    /// all conditions are true.
+    /// </summary>
     private (WriteResult Refusal, bool IsProposed)? FindMismatch(KeyWrite[] writes, Timestamp at)
     {
         foreach (var write in writes)
         {
-            if (write.Condition.Kind != ConditionKind.None && proposals.FindNewest(write.Key, at) is var newest && !newest.Meets(write.Condition))
-                return (WriteResult.Failed(newest.Mismatch() with { Keys = [new ConflictKey("", write.Key)] }), newest.IsProposed);
+            if (
+                write.Condition.Kind != ConditionKind.None
+                && proposals.FindNewest(write.Key, at) is var newest
+                && !newest.Meets(write.Condition)
+            )
+                return (
+                    WriteResult.Failed(newest.Mismatch() with { Keys = [new ConflictKey("", write.Key)] }),
+                    newest.IsProposed
+                );
         }
 
         return null;
     }
 
-    /// <summary>Adds the transaction's id only if the outcome is unknown, because only then can the client ask for it.</summary>
+    /// <summary>
+    /// Adds the transaction's id only if the outcome is unknown, because only then can the client ask for it.
+    /// </summary>
     private static Failure WithTransaction(Failure failure, TransactionId transaction) =>
         failure.Outcome == Outcome.Unknown ? failure with { Transaction = transaction } : failure;
 
-    /// <summary>Looks for an earlier request with the same idempotency key: stored, proposed, or prepared by an undecided transaction. Null if there is none.</summary>
+    /// <summary>
+    /// Looks for an earlier request with the same idempotency key: stored, proposed, or prepared by an undecided
+    /// transaction. Null if there is none.
+    /// </summary>
     /// <param name="stamp">The request's stamp; null for none.</param>
-    /// <param name="own">The transaction that asks. If it is prepared elsewhere, it waits only for younger ones; none if it can wait for any transaction.</param>
+    /// <param name="own">
+    /// The transaction that asks. If it is prepared elsewhere, it waits only for younger ones; none if it can wait for
+    /// any transaction.
+    /// </param>
     /// <param name="patience">The end of the waiting.</param>
-    private Stamped? FindStamp(IdempotencyStamp? stamp, TransactionId own, long patience) => stamp is null
-        ? null
-        : FindStamp(stamp, stamp.Key, own, patience) ?? (stamp.OtherKey is { } other ? FindStamp(stamp, other, own, patience) : null);
+    private Stamped? FindStamp(IdempotencyStamp? stamp, TransactionId own, long patience) =>
+        stamp is null
+            ? null
+            : FindStamp(stamp, stamp.Key, own, patience)
+                ?? (stamp.OtherKey is { } other ? FindStamp(stamp, other, own, patience) : null);
 
     private Stamped? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long patience)
     {
@@ -378,7 +566,12 @@ internal sealed class TransactionParticipant(
         if (_ahead.FindStamp(key) is var (head, proposal))
         {
             return IsSame(head.Stamp!)
-                ? new(new IdempotencyRecord(proposal.Timestamp, head.Existed, head.Stamp!.Answer), proposals.Repeat(proposal, ProposalQueue.Done), null, null)
+                ? new(
+                    new IdempotencyRecord(proposal.Timestamp, head.Existed, head.Stamp!.Answer),
+                    proposals.Repeat(proposal, ProposalQueue.Done),
+                    null,
+                    null
+                )
                 : OtherRequest();
         }
 
@@ -387,18 +580,40 @@ internal sealed class TransactionParticipant(
         if (!IsSame(holder.Idempotency!))
             return OtherRequest();
         if ((!own.IsNone && holder.Id < own) || leadership.IsOver(patience))
-            return Refused(unfinished.WhyCutOff(holder) ?? RangeFailures.TryAgain(ErrorCode.IdempotencyInProgress, "the same request is still being processed"));
-        return unfinished.WhyNotWaitFor(holder, patience, out var resolved) is { } inTheWay ? Refused(inTheWay) : new(null, null, null, resolved);
+            return Refused(
+                unfinished.WhyCutOff(holder)
+                    ?? RangeFailures.TryAgain(
+                        ErrorCode.IdempotencyInProgress,
+                        "the same request is still being processed"
+                    )
+            );
+        return unfinished.WhyNotWaitFor(holder, patience, out var resolved) is { } inTheWay
+            ? Refused(inTheWay)
+            : new(null, null, null, resolved);
 
         bool IsSame(IdempotencyStamp before) => before.RequestHash == stamp.RequestHash;
 
-        Stamped OtherRequest() => Refused(Failure.NotApplied(ErrorCode.IdempotencyMismatch, $"the idempotency key '{stamp.Key}' has already been used for another request"));
+        Stamped OtherRequest() =>
+            Refused(
+                Failure.NotApplied(
+                    ErrorCode.IdempotencyMismatch,
+                    $"the idempotency key '{stamp.Key}' has already been used for another request"
+                )
+            );
 
         static Stamped Refused(Failure failure) => new(null, null, failure, null);
     }
 
-    /// <summary>What is known for an idempotency key: a result, which may still be proposed; a failure; or a transaction to wait for.</summary>
-    private readonly record struct Stamped(IdempotencyRecord? Result, Task<WriteResult>? Storing, Failure? Failure, Task? Blocked)
+    /// <summary>
+    /// What is known for an idempotency key: a result, which may still be proposed; a failure; or a transaction to wait
+    /// for.
+    /// </summary>
+    private readonly record struct Stamped(
+        IdempotencyRecord? Result,
+        Task<WriteResult>? Storing,
+        Failure? Failure,
+        Task? Blocked
+    )
     {
         public Attempted<T> To<T>(Func<IdempotencyRecord, T> repeated)
             where T : IFailable<T>
@@ -407,7 +622,9 @@ internal sealed class TransactionParticipant(
                 return T.Failed(failure);
             if (Result is not { } result)
                 return Attempted<T>.After(Blocked!);
-            return Storing is { } storing ? Attempted<T>.Once(new(storing), T.Failed, _ => repeated(result)) : repeated(result);
+            return Storing is { } storing
+                ? Attempted<T>.Once(new(storing), T.Failed, _ => repeated(result))
+                : repeated(result);
         }
     }
 }

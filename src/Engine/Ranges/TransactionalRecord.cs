@@ -2,7 +2,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Ranges;
 
-/// <summary>A transaction record that a leader has proposed, with what is needed to apply it and to find it until then.</summary>
+/// <summary>
+/// A transaction record that a leader has proposed, with what is needed to apply it and to find it until then.
+/// </summary>
 /// <param name="Type">The record type: prepare, resolve or commit.</param>
 /// <param name="Payload">The record's payload.</param>
 /// <param name="Transaction">The transaction of a prepare or commit record; otherwise none.</param>

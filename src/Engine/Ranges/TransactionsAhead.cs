@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The transaction records that a leader has proposed and not applied yet. Evaluations must consider them in addition to the <see cref="TransactionState"/>.
-/// All are removed together if the log gives up the pending records. The owner synchronizes.
+/// The transaction records that a leader has proposed and not applied yet. Evaluations must consider them in addition
+/// to the <see cref="TransactionState"/>. All are removed together if the log gives up the pending records. The owner
+/// synchronizes.
 /// </summary>
 internal sealed class TransactionsAhead
 {
@@ -15,7 +16,9 @@ internal sealed class TransactionsAhead
     private readonly Dictionary<TransactionId, Proposal> _commits = [];
     private readonly Dictionary<string, (CommitCodec.Head Head, Proposal Proposal)> _stamps = [];
 
-    /// <summary>The intents and locks of pending prepares. Those that a pending decision will remove are still in the state.</summary>
+    /// <summary>
+    /// The intents and locks of pending prepares. Those that a pending decision will remove are still in the state.
+    /// </summary>
     public IntentTable Prepared { get; } = new();
 
     public Proposal? FindPrepare(TransactionId id) => _prepares.GetValueOrDefault(id);
@@ -29,7 +32,8 @@ internal sealed class TransactionsAhead
     /// <summary>The number of pending commits that also decide for other ranges.</summary>
     public int Unsettled { get; private set; }
 
-    public (CommitCodec.Head Head, Proposal Proposal)? FindStamp(string key) => _stamps.TryGetValue(key, out var found) ? found : null;
+    public (CommitCodec.Head Head, Proposal Proposal)? FindStamp(string key) =>
+        _stamps.TryGetValue(key, out var found) ? found : null;
 
     public void AddPrepare(PreparedTransaction transaction, Proposal proposal)
     {

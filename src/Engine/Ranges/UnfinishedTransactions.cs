@@ -8,25 +8,25 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The transactions whose end a range waits for: prepared ones without a decision, and commits that other ranges have not all confirmed. Requests wait here for
-/// decisions. Transactions that take too long are passed to recovery; otherwise an abandoned intent that no request meets would delay closed timestamps
-/// forever.
+/// The transactions whose end a range waits for: prepared ones without a decision, and commits that other ranges have
+/// not all confirmed. Requests wait here for decisions. Transactions that take too long are passed to recovery;
+/// otherwise an abandoned intent that no request meets would delay closed timestamps forever.
 /// <para>
-/// The transactions themselves are in the replica's state. The waiting requests are lost with the leader. The next leader passes all unfinished transactions to
-/// recovery (<see cref="RecoverAll"/>).
+/// The transactions themselves are in the replica's state. The waiting requests are lost with the leader. The next
+/// leader passes all unfinished transactions to recovery (<see cref="RecoverAll"/>).
 /// </para>
 /// </summary>
 internal sealed class UnfinishedTransactions(Leadership leadership)
 {
     /// <summary>
-    /// After a request has waited this long for a transaction, the transaction is passed to recovery. Its coordinator may be dead although it is already
-    /// decided.
+    /// After a request has waited this long for a transaction, the transaction is passed to recovery. Its coordinator
+    /// may be dead although it is already decided.
     /// </summary>
     private static readonly TimeSpan WaitBeforeRecovery = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// From this age on a transaction is passed to recovery although nobody waits for it. A lost coordinator leaves many, and a scan would else wait for one
-    /// after the other.
+    /// From this age on a transaction is passed to recovery although nobody waits for it. A lost coordinator leaves
+    /// many, and a scan would else wait for one after the other.
     /// </summary>
     private static readonly TimeSpan AgeOfRecovery = TimeSpan.FromSeconds(1);
 
@@ -50,32 +50,49 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     private readonly RangeReplica _replica = leadership.Replica;
     private readonly TimeProvider _time = leadership.Options.Time;
 
-    // The replica's gate guards the following fields. Waiting requests are completed without the gate, and check again whatever the reason.
+    // The replica's gate guards the following fields. Waiting requests are completed without the gate, and check again
+    // whatever the reason.
     private readonly ResolutionWaiters _waiters = new();
     private long _lookedAtPrepared;
     private long _lookedAtUnsettled;
 
     private TransactionState State => _replica.Transactions;
 
-    /// <summary>Returns a task that completes with the decision on a prepared transaction, or the reason why the request cannot wait. Requires the gate.</summary>
+    /// <summary>
+    /// Returns a task that completes with the decision on a prepared transaction, or the reason why the request cannot
+    /// wait. Requires the gate.
+    /// </summary>
     public Failure? WhyNotWaitFor(PreparedTransaction transaction, long patience, out Task resolved)
     {
         resolved = Task.CompletedTask;
         if (WhyCutOff(transaction) is { } cutOff)
             return cutOff;
         if (leadership.IsOver(patience))
-            return RangeFailures.TryAgain(ErrorCode.Unavailable, $"transaction {transaction.Id} holds this key and is still undecided; try again");
+            return RangeFailures.TryAgain(
+                ErrorCode.Unavailable,
+                $"transaction {transaction.Id} holds this key and is still undecided; try again"
+            );
         if (_waiters.IsFull)
-            return RangeFailures.TryAgain(ErrorCode.Overloaded, $"too many requests wait for transactions in range {leadership.Range}");
+            return RangeFailures.TryAgain(
+                ErrorCode.Overloaded,
+                $"too many requests wait for transactions in range {leadership.Range}"
+            );
         resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), patience);
         return null;
     }
 
-    /// <summary>Returns the refusal of a request that meets a transaction whose anchor is in an unreachable region; null if a decision can arrive.</summary>
-    public Failure? WhyCutOff(PreparedTransaction transaction) => UnreachableRegionOf(transaction) is { } region
-        ? RangeFailures.TryAgain(
-            ErrorCode.RegionUnreachable, $"transaction {transaction.Id} holds this key until range {transaction.Participants[0]} decides it, and no node of region {region} answers")
-        : null;
+    /// <summary>
+    /// Returns the refusal of a request that meets a transaction whose anchor is in an unreachable region; null if a
+    /// decision can arrive.
+    /// </summary>
+    public Failure? WhyCutOff(PreparedTransaction transaction) =>
+        UnreachableRegionOf(transaction) is { } region
+            ? RangeFailures.TryAgain(
+                ErrorCode.RegionUnreachable,
+                $"transaction {transaction.Id} holds this key until range {transaction.Participants[0]} decides it, "
+                    + $"and no node of region {region} answers"
+            )
+            : null;
 
     /// <summary>See <see cref="RangeLeader.FindUndecided"/>.</summary>
     public UndecidedTransaction[]? FindUndecided()
@@ -85,8 +102,15 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
             if (leadership.Refusal is not null || State.Prepared.Count == 0)
                 return null;
             var clock = _replica.Clock.Now().ToTime();
-            var old = State.Prepared.ByAge.TakeWhile(prepared => clock - prepared.Prepared.ToTime() > ReportedFrom).Take(MaxReported)
-                .Select(prepared => new UndecidedTransaction(prepared.Id, clock - prepared.Prepared.ToTime(), prepared.Participants[0], UnreachableRegionOf(prepared) is null))
+            var old = State
+                .Prepared.ByAge.TakeWhile(prepared => clock - prepared.Prepared.ToTime() > ReportedFrom)
+                .Take(MaxReported)
+                .Select(prepared => new UndecidedTransaction(
+                    prepared.Id,
+                    clock - prepared.Prepared.ToTime(),
+                    prepared.Participants[0],
+                    UnreachableRegionOf(prepared) is null
+                ))
                 .ToArray();
             return old.Length > 0 ? old : null;
         }
@@ -95,9 +119,14 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// <summary>Returns an attempt that waits for the decision on a prepared transaction. Requires the gate.</summary>
     public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long patience)
         where T : IFailable<T> =>
-        WhyNotWaitFor(transaction, patience, out var resolved) is { } refusal ? T.Failed(refusal) : Attempted<T>.After(resolved);
+        WhyNotWaitFor(transaction, patience, out var resolved) is { } refusal
+            ? T.Failed(refusal)
+            : Attempted<T>.After(resolved);
 
-    /// <summary>Removes the requests that wait for the applied decisions. The caller must complete them without the gate. Requires the gate.</summary>
+    /// <summary>
+    /// Removes the requests that wait for the applied decisions. The caller must complete them without the gate.
+    /// Requires the gate.
+    /// </summary>
     /// <param name="applied">The applied proposals.</param>
     /// <returns>Null if there are none.</returns>
     public List<TaskCompletionSource>? TakeWaiters(List<Proposal> applied)
@@ -130,7 +159,10 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
             waiter.TrySetResult();
     }
 
-    /// <summary>Passes all unfinished transactions to recovery when a leader begins, because their coordinators may have waited for the previous leader.</summary>
+    /// <summary>
+    /// Passes all unfinished transactions to recovery when a leader begins, because their coordinators may have waited
+    /// for the previous leader.
+    /// </summary>
     public void RecoverAll()
     {
         PreparedTransaction[] prepared;
@@ -150,7 +182,11 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         var now = _time.GetTimestamp();
         lock (_replica.Gate)
         {
-            if (leadership.Refusal is not null || State.Unsettled.Count == 0 || _time.GetElapsedTime(_lookedAtUnsettled, now) < SettleInterval)
+            if (
+                leadership.Refusal is not null
+                || State.Unsettled.Count == 0
+                || _time.GetElapsedTime(_lookedAtUnsettled, now) < SettleInterval
+            )
                 return;
             _lookedAtUnsettled = now;
         }
@@ -168,14 +204,24 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
                 return;
             var now = _time.GetTimestamp();
             _waiters.TakeExpired(now, expired);
-            foreach (var cutOff in _waiters.Transactions.Where(id => State.Prepared.Find(id) is { } prepared && UnreachableRegionOf(prepared) is not null).ToList())
+            foreach (
+                var cutOff in _waiters
+                    .Transactions.Where(id =>
+                        State.Prepared.Find(id) is { } prepared && UnreachableRegionOf(prepared) is not null
+                    )
+                    .ToList()
+            )
                 _waiters.TakeFor(cutOff, expired);
             if (_time.GetElapsedTime(_lookedAtPrepared, now) >= RecoveryInterval)
             {
                 _lookedAtPrepared = now;
                 var old = _replica.Clock.Now().Add(-AgeOfRecovery);
                 var waitedSince = now - (long)(WaitBeforeRecovery.TotalSeconds * _time.TimestampFrequency);
-                overdue.AddRange(State.Prepared.ByAge.Where(prepared => prepared.Prepared <= old || _waiters.IsWaitedForSince(prepared.Id, waitedSince)));
+                overdue.AddRange(
+                    State.Prepared.ByAge.Where(prepared =>
+                        prepared.Prepared <= old || _waiters.IsWaitedForSince(prepared.Id, waitedSince)
+                    )
+                );
             }
         }
 
@@ -183,12 +229,18 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         Recover(overdue);
     }
 
-    private string? UnreachableRegionOf(PreparedTransaction transaction) => leadership.Options.Recovery.UnreachableRegionOf(transaction.Participants[0]);
+    private string? UnreachableRegionOf(PreparedTransaction transaction) =>
+        leadership.Options.Recovery.UnreachableRegionOf(transaction.Participants[0]);
 
     private void Recover(IEnumerable<PreparedTransaction> transactions)
     {
         foreach (var transaction in transactions)
-            leadership.Options.Recovery.Recover(transaction.Id, transaction.Participants, transaction.Deadline, transaction.Prepared);
+            leadership.Options.Recovery.Recover(
+                transaction.Id,
+                transaction.Participants,
+                transaction.Deadline,
+                transaction.Prepared
+            );
     }
 
     /// <param name="upTo">The latest commit timestamp to include.</param>
@@ -198,6 +250,10 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         lock (_replica.Gate)
             commits = [.. State.Unsettled.ByAge.TakeWhile(commit => commit.Commit <= upTo).Take(MaxFinishedAtOnce)];
         foreach (var commit in commits)
-            leadership.Options.Recovery.Finish(new Resolution(commit.Transaction, commit.Commit), commit.Others, leadership.Range);
+            leadership.Options.Recovery.Finish(
+                new Resolution(commit.Transaction, commit.Commit),
+                commit.Others,
+                leadership.Range
+            );
     }
 }

@@ -9,12 +9,17 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Logs versions of a backup with their old timestamps. This changes the past, so clients must not reach the range yet. The last import sets the GC threshold,
-/// and a range with a threshold imports nothing: a request that arrives late cannot bring back a key that clients have deleted since.
+/// Logs versions of a backup with their old timestamps. This changes the past, so clients must not reach the range yet.
+/// The last import sets the GC threshold, and a range with a threshold imports nothing: a request that arrives late
+/// cannot bring back a key that clients have deleted since.
 /// </summary>
 internal static class VersionImport
 {
-    public static async ValueTask<Failure?> RunAsync(Leadership leadership, ProposalQueue proposals, RangeImport request)
+    public static async ValueTask<Failure?> RunAsync(
+        Leadership leadership,
+        ProposalQueue proposals,
+        RangeImport request
+    )
     {
         if (Check(leadership, request, out var newest) is { } invalid)
             return invalid;
@@ -35,13 +40,25 @@ internal static class VersionImport
             // The record's timestamp is above its versions, so all later commits are, under any leader.
             if (!replica.Clock.TryReceive(newest))
                 return WriteResult.Failed(RangeFailures.Invalid($"{newest} is too far ahead of this node's clock"));
-            if (proposals.Propose(record.Type, replica.Clock.Now(), record.Payload, null, ProposalQueue.Done, transactional: record) is not { } proposal)
+            if (
+                proposals.Propose(
+                    record.Type,
+                    replica.Clock.Now(),
+                    record.Payload,
+                    null,
+                    ProposalQueue.Done,
+                    transactional: record
+                )
+                is not { } proposal
+            )
                 return WriteResult.Failed(proposals.WhyRefused());
             return new(new(proposal.Task), null);
         }
     }
 
-    /// <summary>Refuses what a replica could not apply or read, because a logged record can no longer be refused.</summary>
+    /// <summary>
+    /// Refuses what a replica could not apply or read, because a logged record can no longer be refused.
+    /// </summary>
     private static Failure? Check(Leadership leadership, RangeImport request, out Timestamp newest)
     {
         newest = request.GcThreshold;
@@ -54,7 +71,9 @@ internal static class VersionImport
                 if (!leadership.Descriptor.Contains(key.Span))
                     return leadership.Moved();
                 if (version.Value.Length > MvccLimits.MaxValueBytes)
-                    return RangeFailures.Invalid($"a value has {version.Value.Length} bytes; the limit is {MvccLimits.MaxValueBytes}");
+                    return RangeFailures.Invalid(
+                        $"a value has {version.Value.Length} bytes; the limit is {MvccLimits.MaxValueBytes}"
+                    );
                 _ = StoredValue.Read(version.Value);
                 newest = Timestamp.Later(newest, version.Timestamp);
             }

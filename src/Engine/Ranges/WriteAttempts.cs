@@ -6,15 +6,21 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// The sender's side of one write: whether a result is its outcome, or the write must be sent again. After an attempt without an answer, a refusal proves nothing,
-/// because that attempt may still arrive. Only what the range has logged holds for all attempts.
+/// The sender's side of one write: whether a result is its outcome, or the write must be sent again. After an attempt
+/// without an answer, a refusal proves nothing, because that attempt may still arrive. Only what the range has logged
+/// holds for all attempts.
 /// <para>The sender must ignore the answer of an attempt once it has sent the next one.</para>
 /// </summary>
 /// <param name="Id">The write's id; none if some nodes cannot read ids.</param>
-/// <param name="HasKey">Whether the write has an idempotency key. The range knows it by that too, but only if it took effect.</param>
+/// <param name="HasKey">
+/// Whether the write has an idempotency key. The range knows it by that too, but only if it took effect.
+/// </param>
 public readonly record struct WriteAttempts(WriteId Id, bool HasKey)
 {
-    /// <summary>The failure of the first attempt with an unknown outcome; null if there was none. It is the answer if the time runs out.</summary>
+    /// <summary>
+    /// The failure of the first attempt with an unknown outcome; null if there was none. It is the answer if the time
+    /// runs out.
+    /// </summary>
     public Failure? Unanswered { get; private init; }
 
     /// <summary>Whether the next attempt is a repetition (<see cref="RangeWrite.IsRepetition"/>).</summary>
@@ -42,8 +48,14 @@ public readonly record struct WriteAttempts(WriteId Id, bool HasKey)
             return null;
         }
 
-        if (Unanswered is null || (IsRepetition && failure.Code == ErrorCode.VersionMismatch) || WriteIdFaults.TrustRefusal)
+        if (
+            Unanswered is null
+            || (IsRepetition && failure.Code == ErrorCode.VersionMismatch)
+            || WriteIdFaults.TrustRefusal
+        )
             return result;
-        return failure is { Retryable: true, Code: not ErrorCode.RegionUnreachable } ? null : WriteResult.Failed(Unanswered);
+        return failure is { Retryable: true, Code: not ErrorCode.RegionUnreachable }
+            ? null
+            : WriteResult.Failed(Unanswered);
     }
 }

@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Payload of a <see cref="RangeRecordType.Commit"/> record: the writes of a commit that the range remembers by its transaction, by an
-/// idempotency key, or by both. The commit timestamp is the record's timestamp.
+/// Payload of a <see cref="RangeRecordType.Commit"/> record: the writes of a commit that the range remembers by its
+/// transaction, by an idempotency key, or by both. The commit timestamp is the record's timestamp.
 /// <code>
 /// u8  flags           1 transaction, 2 idempotency stamp, 4 the first key had a live version, 8 other participants
 /// 16  transaction     only with flag 1 (big-endian)
@@ -30,12 +30,30 @@ internal static class CommitCodec
     /// <param name="Stamp">The idempotency stamp; null for none.</param>
     /// <param name="Existed">Whether the first key had a live version before.</param>
     /// <param name="Others">The other participants of the transaction.</param>
-    internal readonly record struct Head(TransactionId Transaction, Timestamp Deadline, IdempotencyStamp? Stamp, bool Existed, params RangeId[] Others);
+    internal readonly record struct Head(
+        TransactionId Transaction,
+        Timestamp Deadline,
+        IdempotencyStamp? Stamp,
+        bool Existed,
+        params RangeId[] Others
+    );
 
-    public static void Encode(Head head, ReadOnlySpan<KeyWrite> writes, Timestamp commit, ArrayBufferWriter<byte> buffer)
+    public static void Encode(
+        Head head,
+        ReadOnlySpan<KeyWrite> writes,
+        Timestamp commit,
+        ArrayBufferWriter<byte> buffer
+    )
     {
         var output = new PayloadWriter(buffer);
-        output.Byte((byte)((head.Transaction.IsNone ? 0 : HasTransaction) | (head.Stamp is null ? 0 : HasStamp) | (head.Existed ? HasExisted : 0) | (head.Others.Length == 0 ? 0 : HasOthers)));
+        output.Byte(
+            (byte)(
+                (head.Transaction.IsNone ? 0 : HasTransaction)
+                | (head.Stamp is null ? 0 : HasStamp)
+                | (head.Existed ? HasExisted : 0)
+                | (head.Others.Length == 0 ? 0 : HasOthers)
+            )
+        );
         if (!head.Transaction.IsNone)
         {
             output.Transaction(head.Transaction);
@@ -54,7 +72,9 @@ internal static class CommitCodec
         RangeWriteCodec.Encode(writes, commit, buffer);
     }
 
-    /// <exception cref="InvalidDataException">The payload is invalid. The writes are only checked when they are enumerated.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The payload is invalid. The writes are only checked when they are enumerated.
+    /// </exception>
     public static (Head Head, IEnumerable<RangeWriteCodec.Entry> Writes) Decode(ReadOnlyMemory<byte> payload)
     {
         var input = new PayloadReader(payload, "commit record");

@@ -5,7 +5,9 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Records;
 
-/// <summary>Integers as values: UTF-8 decimal text with an optional minus sign, within 64 bits. A missing key counts as 0.</summary>
+/// <summary>
+/// Integers as values: UTF-8 decimal text with an optional minus sign, within 64 bits. A missing key counts as 0.
+/// </summary>
 public static class Increment
 {
     /// <summary>The media type of a value that an increment creates, if the request names none.</summary>
@@ -30,10 +32,18 @@ public static class Increment
     {
         if (current is not { } text)
             return 0;
-        return Utf8Parser.TryParse(text.Span, out long value, out var consumed) && consumed == text.Length && text.Span[0] != (byte)'+' ? value : null;
+        return
+            Utf8Parser.TryParse(text.Span, out long value, out var consumed)
+            && consumed == text.Length
+            && text.Span[0] != (byte)'+'
+            ? value
+            : null;
     }
 
-    /// <summary>Creates the put for an increment. An existing key keeps its media type and expiry; the write's time to live applies only to a new key.</summary>
+    /// <summary>
+    /// Creates the put for an increment. An existing key keeps its media type and expiry; the write's time to live
+    /// applies only to a new key.
+    /// </summary>
     /// <param name="write">The write. Its media type may be empty.</param>
     /// <param name="by">The amount to add.</param>
     /// <param name="current">The present value; null if the key does not exist.</param>

@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Reads the fields of a payload in order, as <see cref="PayloadWriter"/> writes them. Returned bytes share the payload's memory. Malformed data always causes
-/// an <see cref="InvalidDataException"/>.
+/// Reads the fields of a payload in order, as <see cref="PayloadWriter"/> writes them. Returned bytes share the
+/// payload's memory. Malformed data always causes an <see cref="InvalidDataException"/>.
 /// </summary>
 /// <param name="payload">The bytes.</param>
 /// <param name="what">The payload's name in messages.</param>
@@ -63,11 +63,16 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> payload, string what)
             throw Bad($"unknown format version {version}");
     }
 
-    /// <summary>Reads a number of entries. Refuses more than the remaining bytes can contain, so that the caller never allocates too much.</summary>
+    /// <summary>
+    /// Reads a number of entries. Refuses more than the remaining bytes can contain, so that the caller never allocates
+    /// too much.
+    /// </summary>
     public int Count(int leastBytesEach)
     {
         var count = Varint();
-        return count <= (ulong)(Rest.Length / leastBytesEach) ? (int)count : throw Bad("a count is larger than the remaining bytes allow");
+        return count <= (ulong)(Rest.Length / leastBytesEach)
+            ? (int)count
+            : throw Bad("a count is larger than the remaining bytes allow");
     }
 
     public ReadOnlyMemory<byte> Bytes(int length)

@@ -7,15 +7,13 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Writes the fields of a payload. Numbers are little-endian, or LEB128 (<see cref="Mvcc.Varint"/>) if they are usually small. Ids are big-endian, so that
-/// their bytes sort in the same order.
+/// Writes the fields of a payload. Numbers are little-endian, or LEB128 (<see cref="Mvcc.Varint"/>) if they are usually
+/// small. Ids are big-endian, so that their bytes sort in the same order.
 /// </summary>
 internal readonly struct PayloadWriter(ArrayBufferWriter<byte> output)
 {
     public PayloadWriter()
-        : this(new ArrayBufferWriter<byte>())
-    {
-    }
+        : this(new ArrayBufferWriter<byte>()) { }
 
     public int Length => output.WrittenCount;
 

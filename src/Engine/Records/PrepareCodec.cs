@@ -7,7 +7,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Payload of a <see cref="RangeRecordType.Prepare"/> record, little-endian except for the id. The prepare timestamp is the record's timestamp.
+/// Payload of a <see cref="RangeRecordType.Prepare"/> record, little-endian except for the id. The prepare timestamp is
+/// the record's timestamp.
 /// <code>
 /// 16  transaction (big-endian)
 /// u64 read timestamp | u64 deadline
@@ -75,12 +76,26 @@ internal static class PrepareCodec
         var readKeys = Many(input, ReadKey);
         var intervals = Many(input, ReadInterval);
         input.End();
-        return new(id, prepared, readTimestamp, deadline, participants, writes, readKeys, intervals, stamp, (flags & Existed) != 0);
+        return new(
+            id,
+            prepared,
+            readTimestamp,
+            deadline,
+            participants,
+            writes,
+            readKeys,
+            intervals,
+            stamp,
+            (flags & Existed) != 0
+        );
     }
 
     private static void WriteOne(PreparedWrite write, PayloadWriter output)
     {
-        var kind = !write.IsTombstone ? 0 : write.Stored.IsEmpty ? Tombstone : Tombstone | StoresBytes;
+        var kind =
+            !write.IsTombstone ? 0
+            : write.Stored.IsEmpty ? Tombstone
+            : Tombstone | StoresBytes;
         output.Byte((byte)(kind | (write.LifeMilliseconds == 0 ? 0 : Lives) | (write.Expiry.IsZero ? 0 : Expires)));
         WriteKey(write.Key.Span, output);
         if (write.LifeMilliseconds != 0)
@@ -102,7 +117,10 @@ internal static class PrepareCodec
         var tombstone = (flags & Tombstone) != 0;
         if (life < 0 || (tombstone && life != 0))
             throw new InvalidDataException($"a prepare record has an invalid time to live of {life} ms");
-        return new(key, tombstone, life, tombstone && (flags & StoresBytes) == 0 ? default : input.Bytes(input.Int32())) { Expiry = expiry };
+        return new(key, tombstone, life, tombstone && (flags & StoresBytes) == 0 ? default : input.Bytes(input.Int32()))
+        {
+            Expiry = expiry,
+        };
     }
 
     private static RoutingInterval ReadInterval(PayloadReader input) =>
@@ -117,7 +135,11 @@ internal static class PrepareCodec
     private static ReadOnlyMemory<byte> ReadKey(PayloadReader input)
     {
         var length = input.UInt16();
-        return length <= MvccLimits.MaxKeyBytes ? input.Bytes(length) : throw new InvalidDataException($"a prepare record has a key of {length} bytes; the limit is {MvccLimits.MaxKeyBytes}");
+        return length <= MvccLimits.MaxKeyBytes
+            ? input.Bytes(length)
+            : throw new InvalidDataException(
+                $"a prepare record has a key of {length} bytes; the limit is {MvccLimits.MaxKeyBytes}"
+            );
     }
 
     private static T[] Many<T>(PayloadReader input, Func<PayloadReader, T> read)

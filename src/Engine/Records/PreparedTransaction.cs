@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// A transaction's intents and locks in one range: intents on the keys that it writes, locks on what it has read. Immutable. They remain until the decision is
-/// applied.
+/// A transaction's intents and locks in one range: intents on the keys that it writes, locks on what it has read.
+/// Immutable. They remain until the decision is applied.
 /// </summary>
 internal sealed class PreparedTransaction
 {
@@ -22,7 +22,8 @@ internal sealed class PreparedTransaction
         ReadOnlyMemory<byte>[] readKeys,
         RoutingInterval[] readIntervals,
         IdempotencyStamp? idempotency,
-        bool existed)
+        bool existed
+    )
     {
         Id = id;
         Prepared = prepared;
@@ -35,7 +36,8 @@ internal sealed class PreparedTransaction
         Idempotency = idempotency;
         Existed = existed;
         _merged = Merge(readIntervals);
-        Bytes = writes.Sum(write => (long)write.Key.Length + write.Stored.Length)
+        Bytes =
+            writes.Sum(write => (long)write.Key.Length + write.Stored.Length)
             + readKeys.Sum(key => (long)key.Length)
             + readIntervals.Sum(interval => (long)interval.Start.Length + (interval.End?.Length ?? 0));
     }
@@ -50,7 +52,10 @@ internal sealed class PreparedTransaction
 
     public Timestamp ReadTimestamp { get; }
 
-    /// <summary>The transaction cannot commit at a higher timestamp. Until then the range remembers its decision, so that a late prepare is refused.</summary>
+    /// <summary>
+    /// The transaction cannot commit at a higher timestamp. Until then the range remembers its decision, so that a late
+    /// prepare is refused.
+    /// </summary>
     public Timestamp Deadline { get; }
 
     public RangeId[] Participants { get; }
@@ -68,17 +73,24 @@ internal sealed class PreparedTransaction
     public bool Existed { get; }
 
     /// <summary>Creates the prepared form of a transaction's work in a range.</summary>
-    public static PreparedTransaction Of(TransactionWork work, RangeId[] participants, Timestamp prepared, bool existed) => new(
-        work.Transaction,
-        prepared,
-        work.ReadTimestamp,
-        work.Deadline,
-        participants,
-        [.. work.Writes.Select(ToPrepared)],
-        work.ReadKeys,
-        work.ReadIntervals,
-        work.Idempotency,
-        existed);
+    public static PreparedTransaction Of(
+        TransactionWork work,
+        RangeId[] participants,
+        Timestamp prepared,
+        bool existed
+    ) =>
+        new(
+            work.Transaction,
+            prepared,
+            work.ReadTimestamp,
+            work.Deadline,
+            participants,
+            [.. work.Writes.Select(ToPrepared)],
+            work.ReadKeys,
+            work.ReadIntervals,
+            work.Idempotency,
+            existed
+        );
 
     public bool LocksIntervalWith(ReadOnlySpan<byte> key)
     {
@@ -127,5 +139,7 @@ internal sealed class PreparedTransaction
     }
 
     private static byte[]? Later(byte[]? left, byte[]? right) =>
-        left is null || right is null ? null : left.AsSpan().SequenceCompareTo(right) >= 0 ? left : right;
+        left is null || right is null ? null
+        : left.AsSpan().SequenceCompareTo(right) >= 0 ? left
+        : right;
 }

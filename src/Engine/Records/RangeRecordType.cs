@@ -3,7 +3,10 @@ namespace GrainDb.Engine.Records;
 /// <summary>The types of records in a range's log. The numbers are in files and messages: never reuse one.</summary>
 public static class RangeRecordType
 {
-    /// <summary>The first record of a leader's epoch. Payload: the low-water timestamp (8 bytes, little-endian) and the current configuration.</summary>
+    /// <summary>
+    /// The first record of a leader's epoch. Payload: the low-water timestamp (8 bytes, little-endian) and the current
+    /// configuration.
+    /// </summary>
     public const byte LeaderStart = 1;
 
     /// <summary>The writes of one commit. Payload: <see cref="RangeWriteCodec"/>.</summary>
@@ -12,7 +15,9 @@ public static class RangeRecordType
     /// <summary>Raises the GC threshold. Payload: the threshold (8 bytes, little-endian).</summary>
     public const byte GcThreshold = 3;
 
-    /// <summary>A new configuration, with the voters from this record on. Payload: <see cref="ConfigurationCodec"/>.</summary>
+    /// <summary>
+    /// A new configuration, with the voters from this record on. Payload: <see cref="ConfigurationCodec"/>.
+    /// </summary>
     public const byte Configuration = 4;
 
     /// <summary>The intents and locks of a transaction. Payload: <see cref="PrepareCodec"/>.</summary>
@@ -21,16 +26,25 @@ public static class RangeRecordType
     /// <summary>Decisions about transactions. Payload: <see cref="ResolveCodec"/>.</summary>
     public const byte Resolve = 6;
 
-    /// <summary>The writes of a commit that can be found again by its transaction or idempotency key. Payload: <see cref="CommitCodec"/>.</summary>
+    /// <summary>
+    /// The writes of a commit that can be found again by its transaction or idempotency key. Payload:
+    /// <see cref="CommitCodec"/>.
+    /// </summary>
     public const byte Commit = 7;
 
     /// <summary>The upper part of the range becomes a range of its own. Payload: <see cref="SplitCodec"/>.</summary>
     public const byte Split = 8;
 
-    /// <summary>Versions of a backup. Payload: a GC threshold or zero (8 bytes, little-endian), and a <see cref="VersionBlock"/>.</summary>
+    /// <summary>
+    /// Versions of a backup. Payload: a GC threshold or zero (8 bytes, little-endian), and a
+    /// <see cref="VersionBlock"/>.
+    /// </summary>
     public const byte Import = 9;
 
-    /// <summary>The outcome of a write that is remembered by its id. Payload: <see cref="LoggedWrite"/>, and then <see cref="RangeWriteCodec"/>.</summary>
+    /// <summary>
+    /// The outcome of a write that is remembered by its id. Payload: <see cref="LoggedWrite"/>, and then
+    /// <see cref="RangeWriteCodec"/>.
+    /// </summary>
     public const byte WriteWithId = 10;
 
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>

@@ -5,7 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Payload of a <see cref="RangeRecordType.Write"/> record. Little-endian. The commit timestamp is the record's timestamp.
+/// Payload of a <see cref="RangeRecordType.Write"/> record. Little-endian. The commit timestamp is the record's
+/// timestamp.
 /// <code>
 /// u16 count
 /// count ×  u8  flags     1 tombstone, 2 expires, 4 the tombstone has stored bytes
@@ -25,7 +26,12 @@ public static class RangeWriteCodec
     /// <param name="IsTombstone">Whether the write deletes the key.</param>
     /// <param name="ExpiresAt">The expiry; zero for none.</param>
     /// <param name="Stored">The stored value (<see cref="StoredValue"/>); for a tombstone its writer, or empty.</param>
-    public readonly record struct Entry(ReadOnlyMemory<byte> Key, bool IsTombstone, Timestamp ExpiresAt, ReadOnlyMemory<byte> Stored);
+    public readonly record struct Entry(
+        ReadOnlyMemory<byte> Key,
+        bool IsTombstone,
+        Timestamp ExpiresAt,
+        ReadOnlyMemory<byte> Stored
+    );
 
     /// <summary>Appends the payload of a commit.</summary>
     public static void Encode(ReadOnlySpan<KeyWrite> writes, Timestamp commit, IBufferWriter<byte> output)
@@ -50,7 +56,8 @@ public static class RangeWriteCodec
 
     /// <summary>Decodes a payload.</summary>
     /// <exception cref="InvalidDataException">The payload is truncated or too long.</exception>
-    public static IEnumerable<Entry> Decode(ReadOnlyMemory<byte> payload) => Decode(new PayloadReader(payload, "write record"));
+    public static IEnumerable<Entry> Decode(ReadOnlyMemory<byte> payload) =>
+        Decode(new PayloadReader(payload, "write record"));
 
     /// <summary>Decodes the writes at the end of a payload.</summary>
     internal static IEnumerable<Entry> Decode(PayloadReader reader)
@@ -62,7 +69,12 @@ public static class RangeWriteCodec
             var key = reader.Bytes(reader.UInt16());
             var expiresAt = (flags & Expires) != 0 ? new Timestamp(reader.UInt64()) : Timestamp.Zero;
             var tombstone = (flags & Tombstone) != 0;
-            yield return new(key, tombstone, expiresAt, tombstone && (flags & StoresBytes) == 0 ? default : reader.Bytes(reader.Int32()));
+            yield return new(
+                key,
+                tombstone,
+                expiresAt,
+                tombstone && (flags & StoresBytes) == 0 ? default : reader.Bytes(reader.Int32())
+            );
         }
 
         reader.End();
@@ -75,7 +87,9 @@ public static class RangeWriteCodec
         var stored = StoredValue.LengthOf(write);
         var length = 1 + 2 + write.Key.Length + (expiresAt.IsZero ? 0 : 8) + (stored == 0 ? 0 : 4 + stored);
         var span = output.GetSpan(length);
-        span[0] = (byte)((tombstone ? Tombstone : 0) | (expiresAt.IsZero ? 0 : Expires) | (tombstone && stored > 0 ? StoresBytes : 0));
+        span[0] = (byte)(
+            (tombstone ? Tombstone : 0) | (expiresAt.IsZero ? 0 : Expires) | (tombstone && stored > 0 ? StoresBytes : 0)
+        );
         BinaryPrimitives.WriteUInt16LittleEndian(span[1..], checked((ushort)write.Key.Length));
         write.Key.Span.CopyTo(span[3..]);
         var at = 3 + write.Key.Length;

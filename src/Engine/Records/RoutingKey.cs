@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// Converts between users' keys and routing keys. With <c>range</c> partitioning they are equal. With <c>hash</c> partitioning the routing key begins with the
-/// 8 bytes of the key's XxHash3-64 (big-endian), so that an interval of routing keys is an interval of hashes.
+/// Converts between users' keys and routing keys. With <c>range</c> partitioning they are equal. With <c>hash</c>
+/// partitioning the routing key begins with the 8 bytes of the key's XxHash3-64 (big-endian), so that an interval of
+/// routing keys is an interval of hashes.
 /// </summary>
 public static class RoutingKey
 {
@@ -33,8 +34,8 @@ public static class RoutingKey
         partitioning == KeyspacePartitioning.Range ? routingKey : routingKey[HashBytes..];
 
     /// <summary>
-    /// Returns the start of partition <paramref name="index"/>, if the hash space is divided into <paramref name="count"/> equal partitions; empty for the
-    /// first one.
+    /// Returns the start of partition <paramref name="index"/>, if the hash space is divided into
+    /// <paramref name="count"/> equal partitions; empty for the first one.
     /// </summary>
     public static byte[] PartitionStart(int index, int count)
     {

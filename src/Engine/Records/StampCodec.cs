@@ -29,7 +29,10 @@ internal static class StampCodec
         var hash = input.UInt128();
         var length = input.Int32();
         if (length > TransactionLimits.MaxIdempotencyAnswerBytes)
-            throw new InvalidDataException($"the answer of an idempotent request has {length} bytes; the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}");
+            throw new InvalidDataException(
+                $"the answer of an idempotent request has {length} bytes; "
+                    + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes}"
+            );
         return new(Encoding.ASCII.GetString(key), hash, input.Bytes(length));
     }
 }

@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Records;
 
 /// <summary>
-/// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its writer (the API key, if there was one), its media type
-/// and its value. A tombstone has only origin and writer.
+/// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its writer (the API key, if
+/// there was one), its media type and its value. A tombstone has only origin and writer.
 /// <code>
 /// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range; any other code: no origin
 /// 16           only with 253 and 254: the transaction (big-endian)
@@ -39,8 +39,17 @@ public static class StoredValue
     /// <summary>The codes are stored, so only append new ones.</summary>
     private static readonly string[] WellKnown =
     [
-        "", "application/octet-stream", "application/json", "text/plain", "text/plain; charset=utf-8", "application/json; charset=utf-8",
-        "application/x-www-form-urlencoded", "text/html", "application/xml", "image/png", "image/jpeg",
+        "",
+        "application/octet-stream",
+        "application/json",
+        "text/plain",
+        "text/plain; charset=utf-8",
+        "application/json; charset=utf-8",
+        "application/x-www-form-urlencoded",
+        "text/html",
+        "application/xml",
+        "image/png",
+        "image/jpeg",
     ];
 
     /// <summary>The number of bytes that the media type takes.</summary>
@@ -68,7 +77,8 @@ public static class StoredValue
 
     /// <summary>The number of bytes that a write stores, without an origin.</summary>
     internal static int LengthOf(KeyWrite write) =>
-        (write.Writer == 0 ? 0 : WriterBytes) + (write.Kind == WriteKind.Delete ? 0 : HeaderLength(write.ContentType) + write.Value.Length);
+        (write.Writer == 0 ? 0 : WriterBytes)
+        + (write.Kind == WriteKind.Delete ? 0 : HeaderLength(write.ContentType) + write.Value.Length);
 
     /// <summary>Writes the <see cref="LengthOf"/> bytes that a write stores.</summary>
     internal static void Write(KeyWrite write, Span<byte> destination)
@@ -103,7 +113,8 @@ public static class StoredValue
         return shorter;
     }
 
-    private static int WriterLength(ReadOnlySpan<byte> afterOrigin) => afterOrigin is not [HasWriter, ..] ? 0
+    private static int WriterLength(ReadOnlySpan<byte> afterOrigin) =>
+        afterOrigin is not [HasWriter, ..] ? 0
         : afterOrigin.Length >= WriterBytes ? WriterBytes
         : throw new InvalidDataException("the writer of a version is truncated");
 
@@ -126,23 +137,32 @@ public static class StoredValue
         var length = OriginLength(stored);
         if (length == 0)
             return null;
-        var prepared = stored[0] == Prepared ? new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(stored[(1 + TransactionId.Bytes)..])) : Timestamp.Zero;
+        var prepared =
+            stored[0] == Prepared
+                ? new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(stored[(1 + TransactionId.Bytes)..]))
+                : Timestamp.Zero;
         return new(TransactionId.Read(stored[1..]), prepared);
     }
 
     private static int OriginLength(ReadOnlySpan<byte> stored)
     {
-        var length = stored.IsEmpty ? 0 : stored[0] switch
-        {
-            Prepared => MaxOriginBytes,
-            CommittedAlone => 1 + TransactionId.Bytes,
-            _ => 0,
-        };
-        return length <= stored.Length ? length : throw new InvalidDataException("the origin of a version is truncated");
+        var length = stored.IsEmpty
+            ? 0
+            : stored[0] switch
+            {
+                Prepared => MaxOriginBytes,
+                CommittedAlone => 1 + TransactionId.Bytes,
+                _ => 0,
+            };
+        return length <= stored.Length
+            ? length
+            : throw new InvalidDataException("the origin of a version is truncated");
     }
 
     /// <summary>Separates stored bytes into media type and value. The value shares their memory.</summary>
-    /// <exception cref="InvalidDataException">The code is unknown. A newer version of the program has written it.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The code is unknown. A newer version of the program has written it.
+    /// </exception>
     public static (string ContentType, ReadOnlyMemory<byte> Value) Read(ReadOnlyMemory<byte> stored)
     {
         var span = stored.Span;
@@ -162,7 +182,10 @@ public static class StoredValue
         }
 
         if (span[0] != SpelledOut)
-            throw new InvalidDataException($"unknown media type code {span[0]} in a stored value; a newer version of the program may have written it");
+            throw new InvalidDataException(
+                $"unknown media type code {span[0]} in a stored value; "
+                    + "a newer version of the program may have written it"
+            );
         var length = span.Length > 1 ? span[1] : 0;
         if (span.Length < 2 + length)
             throw new InvalidDataException("the media type of a stored value is truncated");

@@ -28,7 +28,11 @@ public static class VersionBlock
         var writer = new PayloadWriter();
         foreach (var (key, version) in rows)
         {
-            writer.Byte(version.IsTombstone ? Tombstone : version.ExpiresAt.IsZero ? default : Expires);
+            writer.Byte(
+                version.IsTombstone ? Tombstone
+                : version.ExpiresAt.IsZero ? default
+                : Expires
+            );
             writer.Sized(key.Span);
             writer.Timestamp(version.Timestamp);
             if (!version.ExpiresAt.IsZero)
@@ -48,9 +52,19 @@ public static class VersionBlock
         while (!reader.IsAtEnd)
         {
             var (flags, key, timestamp) = (reader.Flags(Tombstone | Expires), reader.Sized(), reader.Timestamp());
-            if (flags == (Tombstone | Expires) || key.Length is 0 or > MvccLimits.MaxKeyBytes || timestamp.IsZero || timestamp == Timestamp.Max)
+            if (
+                flags == (Tombstone | Expires)
+                || key.Length is 0 or > MvccLimits.MaxKeyBytes
+                || timestamp.IsZero
+                || timestamp == Timestamp.Max
+            )
                 throw reader.Bad("a version has invalid flags, an invalid key or an invalid timestamp");
-            rows.Add(new(key, new(timestamp, flags == Tombstone, flags == Expires ? reader.Timestamp() : default, reader.Sized())));
+            rows.Add(
+                new(
+                    key,
+                    new(timestamp, flags == Tombstone, flags == Expires ? reader.Timestamp() : default, reader.Sized())
+                )
+            );
         }
 
         return rows;

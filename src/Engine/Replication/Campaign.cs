@@ -5,15 +5,22 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// One candidate's campaign for leadership: (0) it asks whether a quorum would promise. That changes nothing, so a candidate that does not hear a leader cannot depose
-/// it while the others do. (1) It promises itself a higher epoch, durably, and asks the others for theirs. (2) With a quorum of promises it copies the best of their
-/// logs, and asks again if the configuration in that log has other voters. (3) It waits until its clock is above everything that earlier leaders may have read or
-/// written. When a lease stands in the way, it asks again once that is over.
+/// One candidate's campaign for leadership: (0) it asks whether a quorum would promise. That changes nothing, so a
+/// candidate that does not hear a leader cannot depose it while the others do. (1) It promises itself a higher epoch,
+/// durably, and asks the others for theirs. (2) With a quorum of promises it copies the best of their logs, and asks
+/// again if the configuration in that log has other voters. (3) It waits until its clock is above everything that
+/// earlier leaders may have read or written. When a lease stands in the way, it asks again once that is over.
 /// <para>
-/// It stops when its own replica follows another candidate. After a crash only the promises remain; they delay leaders of lower epochs only.
+/// It stops when its own replica follows another candidate. After a crash only the promises remain; they delay leaders
+/// of lower epochs only.
 /// </para>
 /// </summary>
-internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport transport, Candidate candidate, TimeProvider time)
+internal sealed class Campaign(
+    ReplicaAcceptor acceptor,
+    IReplicaTransport transport,
+    Candidate candidate,
+    TimeProvider time
+)
 {
     /// <summary>After so many unanswered fetches in a row the source is asked for its promise again.</summary>
     private const int MaxSilentFetches = 3;
@@ -29,7 +36,9 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
     /// <summary>After it won: no other leader reads or writes at or below it any more.</summary>
     public Timestamp LowWater { get; private set; }
 
-    /// <summary>The node that should lead instead: it leads, or has records that this one lacks; null when none is known.</summary>
+    /// <summary>
+    /// The node that should lead instead: it leads, or has records that this one lacks; null when none is known.
+    /// </summary>
     public string? SuggestedLeader { get; private set; }
 
     /// <summary>The replica follows somebody else.</summary>
@@ -54,7 +63,15 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
             if (own.Outcome is PromiseOutcome.Recovering or PromiseOutcome.UnknownReplica)
                 return Unavailable("this replica lost records and is being rebuilt");
             var round = own.Outcome == PromiseOutcome.Granted ? await AskOthersAsync(own, granted, isTrial) : [own];
-            if (round.Where(answer => answer.Outcome == PromiseOutcome.HigherEpoch).Select(answer => answer.PromisedEpoch).DefaultIfEmpty().Max() is var higher && higher >= Epoch)
+            if (
+                round
+                    .Where(answer => answer.Outcome == PromiseOutcome.HigherEpoch)
+                    .Select(answer => answer.PromisedEpoch)
+                    .DefaultIfEmpty()
+                    .Max()
+                    is var higher
+                && higher >= Epoch
+            )
             {
                 lock (_gate)
                 {
@@ -77,7 +94,8 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
                 if (await AdoptBestAsync(started) is { } failure)
                     return failure;
 
-                // The best log may say that this replica was replaced. As a leader it would be deleted, and has no part in a split.
+                // The best log may say that this replica was replaced. As a leader it would be deleted, and has no part
+                // in a split.
                 if (!_stopped && HasBestOfQuorum() && acceptor.Configuration.Contains(acceptor.Id))
                 {
                     if (await TryRaiseClockAsync(started))
@@ -87,9 +105,15 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
             }
             else
             {
-                var waits = round.Where(answer => answer.LeaseRemaining > TimeSpan.Zero).Select(answer => answer.LeaseRemaining).ToList();
+                var waits = round
+                    .Where(answer => answer.LeaseRemaining > TimeSpan.Zero)
+                    .Select(answer => answer.LeaseRemaining)
+                    .ToList();
                 hint = waits.Count > 0 ? "another leader's lease is running" : "too few replicas answer";
-                SuggestedLeader = own.Outcome == PromiseOutcome.LeaseRunning && acceptor.LeaderNode != candidate.Node ? acceptor.LeaderNode : null;
+                SuggestedLeader =
+                    own.Outcome == PromiseOutcome.LeaseRunning && acceptor.LeaderNode != candidate.Node
+                        ? acceptor.LeaderNode
+                        : null;
                 if (SuggestedLeader is not null && own.LeaseRemaining > ownLease)
                     return Unavailable($"{SuggestedLeader} leads, and has just been heard of");
                 ownLease = own.LeaseRemaining;
@@ -110,7 +134,11 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
     }
 
     /// <returns>The answers that came before the round was decided.</returns>
-    private async Task<List<PromiseAnswer>> AskOthersAsync(PromiseAnswer own, Dictionary<Guid, PromiseAnswer> granted, bool isTrial)
+    private async Task<List<PromiseAnswer>> AskOthersAsync(
+        PromiseAnswer own,
+        Dictionary<Guid, PromiseAnswer> granted,
+        bool isTrial
+    )
     {
         var round = new List<PromiseAnswer>();
         var decided = new TaskCompletionSource();
@@ -166,7 +194,14 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
     }
 
     private PromiseRequest RequestFor(Guid replica, bool isTrial) =>
-        new() { Replica = replica, Epoch = Epoch, Candidate = candidate, Clock = acceptor.Replica.Clock.Now(), IsTrial = isTrial };
+        new()
+        {
+            Replica = replica,
+            Epoch = Epoch,
+            Candidate = candidate,
+            Clock = acceptor.Replica.Clock.Now(),
+            IsTrial = isTrial,
+        };
 
     private bool IsQuorum(Dictionary<Guid, PromiseAnswer> granted)
     {
@@ -175,22 +210,26 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
     }
 
     /// <summary>
-    /// Whether no replica that promised has a better log than this one, and they are a quorum under the configuration of this log, which may come from another replica
-    /// by now. Also notices a source that was given up, and a promise that came late.
+    /// Whether no replica that promised has a better log than this one, and they are a quorum under the configuration
+    /// of this log, which may come from another replica by now. Also notices a source that was given up, and a promise
+    /// that came late.
     /// </summary>
     private bool HasBestOfQuorum()
     {
         lock (_gate)
         {
             return _granted.TryGetValue(acceptor.Id, out var own)
-                && _granted.Values.All(grant => (grant.LastEpoch, grant.LastLsn).CompareTo((own.LastEpoch, own.LastLsn)) <= 0)
+                && _granted.Values.All(grant =>
+                    (grant.LastEpoch, grant.LastLsn).CompareTo((own.LastEpoch, own.LastLsn)) <= 0
+                )
                 && (ReplicationFaults.NoRecheck || Quorum.IsReached(acceptor.Configuration, _granted.ContainsKey));
         }
     }
 
     /// <summary>
-    /// Makes this log equal to the best one. Gives the source up, for another round, if it stops answering or has nothing to send. When the time is up, the source is
-    /// suggested as the leader. What was copied by then stays, so the next campaign is shorter.
+    /// Makes this log equal to the best one. Gives the source up, for another round, if it stops answering or has
+    /// nothing to send. When the time is up, the source is suggested as the leader. What was copied by then stays, so
+    /// the next campaign is shorter.
     /// </summary>
     private async Task<Failure?> AdoptBestAsync(long started)
     {
@@ -200,7 +239,9 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
         PromiseAnswer best;
         lock (_gate)
         {
-            (source, best) = _granted.MaxBy(grant => (grant.Value.LastEpoch, grant.Value.LastLsn, grant.Key == acceptor.Id));
+            (source, best) = _granted.MaxBy(grant =>
+                (grant.Value.LastEpoch, grant.Value.LastLsn, grant.Key == acceptor.Id)
+            );
             if (source == acceptor.Id)
                 return null;
         }
@@ -223,14 +264,20 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
                 return Unavailable($"this replica lacks too much to lead in time; {from.Node} has the log");
             }
 
-            var answer = await transport.FetchAsync(from, new FetchRequest(source, Epoch, candidate, next, _options.MaxAppendBytes));
+            var answer = await transport.FetchAsync(
+                from,
+                new FetchRequest(source, Epoch, candidate, next, _options.MaxAppendBytes)
+            );
             if (answer is { IsTruncated: true })
             {
                 SuggestedLeader = from.Node;
                 return Unavailable($"this replica is too far behind to lead; {from.Node} has the log");
             }
 
-            if (answer is { IsServed: false } or { Records.IsEmpty: true } || (answer is null && ++silent == MaxSilentFetches))
+            if (
+                answer is { IsServed: false } or { Records.IsEmpty: true }
+                || (answer is null && ++silent == MaxSilentFetches)
+            )
             {
                 lock (_gate)
                     _granted.Remove(source);
@@ -240,10 +287,14 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
             if (answer is null)
                 continue;
             silent = 0;
-            if (acceptor.TryAdopt(Epoch, candidate, new(next.Value - 1), answer.PrevEpoch, answer.Records) is { } adopted)
+            if (
+                acceptor.TryAdopt(Epoch, candidate, new(next.Value - 1), answer.PrevEpoch, answer.Records) is
+                { } adopted
+            )
                 next = adopted.Next;
             else if (next != acceptor.Applier.CommitLsn.Next)
-                next = acceptor.Applier.CommitLsn.Next; // the logs differ: go on from the last record that is certainly equal
+                // The logs differ: go on from the last record that is certainly equal.
+                next = acceptor.Applier.CommitLsn.Next;
             else
                 return Unavailable("the range follows another leader");
         }
@@ -284,7 +335,8 @@ internal sealed class Campaign(ReplicaAcceptor acceptor, IReplicaTransport trans
     /// <summary>Differs between candidates, so that two of them do not keep deposing each other.</summary>
     private TimeSpan Pause() => _options.RetryPause * (1 + (candidate.Nonce.ToByteArray()[^1] / (double)byte.MaxValue));
 
-    private Failure Unavailable(string why) => Failure.NotApplied(ErrorCode.Unavailable, $"range {acceptor.Replica.Range} has no leader: {why}");
+    private Failure Unavailable(string why) =>
+        Failure.NotApplied(ErrorCode.Unavailable, $"range {acceptor.Replica.Range} has no leader: {why}");
 
     private static Epoch Later(Epoch left, Epoch right) => left > right ? left : right;
 }

@@ -4,9 +4,11 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// What a leader promised about the past: once a replica has applied everything up to an LSN, no commit at or below a timestamp can still appear. The owner
-/// synchronizes. After a restart nothing is known until the next heartbeat.
-/// <para>Source: CockroachDB's closed timestamps (RFC 20191108), with the mark carried by the append instead of the record.</para>
+/// What a leader promised about the past: once a replica has applied everything up to an LSN, no commit at or below a
+/// timestamp can still appear. The owner synchronizes. After a restart nothing is known until the next heartbeat.
+/// <para>
+/// Source: CockroachDB's closed timestamps (RFC 20191108), with the mark carried by the append instead of the record.
+/// </para>
 /// </summary>
 internal sealed class ClosedTimestamps
 {

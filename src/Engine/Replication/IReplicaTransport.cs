@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// How a leader or candidate reaches the other replicas. Null means that no answer came in time: the request may have been carried
-/// out. Requests may be lost, repeated and overtake each other. Implementations do not throw.
+/// How a leader or candidate reaches the other replicas. Null means that no answer came in time: the request may have
+/// been carried out. Requests may be lost, repeated and overtake each other. Implementations do not throw.
 /// </summary>
 public interface IReplicaTransport
 {

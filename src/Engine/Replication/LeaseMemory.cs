@@ -4,12 +4,15 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// What a replica has granted to leaders. It lives as long as its process, which is longer than a <see cref="ReplicaAcceptor"/>: that one is closed and opened
-/// again when the replica leaves memory. Only the death of the process forgets it. The next process makes up for that by promising nothing for a while after
-/// it began. The acceptor synchronizes.
+/// What a replica has granted to leaders. It lives as long as its process, which is longer than a
+/// <see cref="ReplicaAcceptor"/>: that one is closed and opened again when the replica leaves memory. Only the death of
+/// the process forgets it. The next process makes up for that by promising nothing for a while after it began. The
+/// acceptor synchronizes.
 /// </summary>
 /// <param name="time">The monotonic clock.</param>
-/// <param name="processStarted">When the process began to answer for replicas, as a timestamp of <paramref name="time"/>.</param>
+/// <param name="processStarted">
+/// When the process began to answer for replicas, as a timestamp of <paramref name="time"/>.
+/// </param>
 public sealed class LeaseMemory(TimeProvider time, long processStarted)
 {
     private long _until;
@@ -20,7 +23,9 @@ public sealed class LeaseMemory(TimeProvider time, long processStarted)
     /// <summary>The last epoch whose leader said that it stopped; null if none did.</summary>
     internal Epoch? ReleasedEpoch { get; private set; }
 
-    /// <summary>Whether a leader said that it stopped: one from before the process began need not be waited for any more.</summary>
+    /// <summary>
+    /// Whether a leader said that it stopped: one from before the process began need not be waited for any more.
+    /// </summary>
     internal bool IsReleased => ReleasedEpoch is not null;
 
     /// <summary>The leader that got the last lease; none when it gave it back.</summary>
@@ -49,6 +54,9 @@ public sealed class LeaseMemory(TimeProvider time, long processStarted)
         MaxLeaseTimestamp = Timestamp.Later(MaxLeaseTimestamp, leaseTimestamp);
     }
 
-    /// <summary>The leader of <paramref name="epoch"/> stopped, and read nothing above <paramref name="lowWater"/>.</summary>
-    internal void Release(Epoch epoch, Timestamp lowWater) => (Holder, _until, ReleasedEpoch, MaxLeaseTimestamp) = (Candidate.None, time.GetTimestamp(), epoch, lowWater);
+    /// <summary>
+    /// The leader of <paramref name="epoch"/> stopped, and read nothing above <paramref name="lowWater"/>.
+    /// </summary>
+    internal void Release(Epoch epoch, Timestamp lowWater) =>
+        (Holder, _until, ReleasedEpoch, MaxLeaseTimestamp) = (Candidate.None, time.GetTimestamp(), epoch, lowWater);
 }

@@ -8,17 +8,21 @@ namespace GrainDb.Engine.Replication;
 /// <summary>
 /// Knows what is committed on one replica, applies it to the state, and knows which snapshots are complete there.
 /// <para>
-/// What holds: nothing above the commit position is applied, except by the leader on this node, which applies its own records and says so. Committed
-/// records are never truncated. A crash forgets the commit position and closed time; the next leader tells them again, or a <see cref="CommitHint"/>.
+/// What holds: nothing above the commit position is applied, except by the leader on this node, which applies its own
+/// records and says so. Committed records are never truncated. A crash forgets the commit position and closed time; the
+/// next leader tells them again, or a <see cref="CommitHint"/>.
 /// </para>
-/// Public members may be called on any thread. The others say whether they need the replica's turn (<see cref="ReplicaAcceptor"/>), its gate, or both.
+/// Public members may be called on any thread. The others say whether they need the replica's turn
+/// (<see cref="ReplicaAcceptor"/>), its gate, or both.
 /// </summary>
 public sealed class LogApplier
 {
     /// <summary>Records applied under one hold of the gate.</summary>
     private const int SliceRecords = 256;
 
-    /// <summary>Records, and bytes of their payloads, applied in one turn, so that a backlog delays no append.</summary>
+    /// <summary>
+    /// Records, and bytes of their payloads, applied in one turn, so that a backlog delays no append.
+    /// </summary>
     private const int TurnRecords = 4096;
     private const int TurnBytes = 1 << 20;
 
@@ -28,7 +32,8 @@ public sealed class LogApplier
     // Records of the log that are not applied. Used in the turn.
     private readonly UnappliedRecords _unapplied = new();
 
-    // Guarded by the gate, as the commit position is. A closed timestamp counts once the replica has applied up to its LSN.
+    // Guarded by the gate, as the commit position is. A closed timestamp counts once the replica has applied up to its
+    // LSN.
     private readonly ClosedTimestamps _closed = new();
 
     // Only grows, unless a snapshot replaces the log.
@@ -62,8 +67,8 @@ public sealed class LogApplier
     }
 
     /// <summary>
-    /// No commit at or below it can appear any more in what is applied or will be. Below every intent that is undecided here; zero while these are
-    /// not loaded.
+    /// No commit at or below it can appear any more in what is applied or will be. Below every intent that is undecided
+    /// here; zero while these are not loaded.
     /// </summary>
     public Timestamp Closed
     {
@@ -75,9 +80,9 @@ public sealed class LogApplier
     }
 
     /// <summary>
-    /// The newest snapshot that is complete in what is applied here: no commit at or below it can appear any more. The largest closed or applied
-    /// timestamp, below every intent that is undecided here: it may become a version at its prepare timestamp or later. Only grows, but for a
-    /// restart; zero until the state is loaded.
+    /// The newest snapshot that is complete in what is applied here: no commit at or below it can appear any more. The
+    /// largest closed or applied timestamp, below every intent that is undecided here: it may become a version at its
+    /// prepare timestamp or later. Only grows, but for a restart; zero until the state is loaded.
     /// </summary>
     public Timestamp NewestSnapshot
     {
@@ -98,7 +103,9 @@ public sealed class LogApplier
         }
     }
 
-    /// <summary>Whatever may be read here once the intents are resolved: a successor begins above it. Takes the gate.</summary>
+    /// <summary>
+    /// Whatever may be read here once the intents are resolved: a successor begins above it. Takes the gate.
+    /// </summary>
     internal Timestamp ClosedByLeader
     {
         get
@@ -144,8 +151,11 @@ public sealed class LogApplier
         _closed.Applied(_replica.AppliedLsn);
     }
 
-    /// <summary>Keeps records that were appended in memory until they are applied, within bounds. In the turn.</summary>
-    internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records) => _unapplied.Add(first, last, records, _options.MaxUnappliedBytes);
+    /// <summary>
+    /// Keeps records that were appended in memory until they are applied, within bounds. In the turn.
+    /// </summary>
+    internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records) =>
+        _unapplied.Add(first, last, records, _options.MaxUnappliedBytes);
 
     /// <summary>The log was cut at an LSN; no record after it was committed. In the turn, under the gate.</summary>
     internal void Truncate(Lsn from)
@@ -164,9 +174,14 @@ public sealed class LogApplier
         }
     }
 
-    /// <summary>Applies committed records, from memory where they are still there, as many as one turn may take. In the turn; takes the gate for slices.</summary>
+    /// <summary>
+    /// Applies committed records, from memory where they are still there, as many as one turn may take. In the turn;
+    /// takes the gate for slices.
+    /// </summary>
     /// <returns>Whether nothing is left.</returns>
-    /// <exception cref="InvalidDataException">A committed record cannot be understood, or is not in the log. The range must stop.</exception>
+    /// <exception cref="InvalidDataException">
+    /// A committed record cannot be understood, or is not in the log. The range must stop.
+    /// </exception>
     internal bool ApplySome()
     {
         if (!_replica.IsLoaded)
@@ -175,14 +190,25 @@ public sealed class LogApplier
         if (_replica.AppliedLsn < commit)
         {
             using var records = _unapplied.From(_replica.AppliedLsn.Next, _replica.Log).GetEnumerator();
-            for (var (count, bytes) = (0, 0L); _replica.AppliedLsn < commit && count < TurnRecords && bytes < TurnBytes; count += SliceRecords)
+            for (
+                var (count, bytes) = (0, 0L);
+                _replica.AppliedLsn < commit && count < TurnRecords && bytes < TurnBytes;
+                count += SliceRecords
+            )
             {
                 lock (_replica.Gate)
                 {
-                    for (var slice = 0; slice < SliceRecords && _replica.AppliedLsn < commit && bytes < TurnBytes; slice++)
+                    for (
+                        var slice = 0;
+                        slice < SliceRecords && _replica.AppliedLsn < commit && bytes < TurnBytes;
+                        slice++
+                    )
                     {
                         if (!records.MoveNext())
-                            throw new InvalidDataException($"range {_replica.Range}: record {_replica.AppliedLsn.Next} is committed and not in the log");
+                            throw new InvalidDataException(
+                                $"range {_replica.Range}: "
+                                    + $"record {_replica.AppliedLsn.Next} is committed and not in the log"
+                            );
                         CheckEpoch(records.Current);
                         _replica.Apply(records.Current);
                         bytes += records.Current.Payload.Length;
@@ -198,18 +224,26 @@ public sealed class LogApplier
         return _replica.AppliedLsn >= commit;
     }
 
-    /// <summary>A record is applied under the epoch that the log says for it, which is never above the promise.</summary>
+    /// <summary>
+    /// A record is applied under the epoch that the log says for it, which is never above the promise.
+    /// </summary>
     private void CheckEpoch(in WalRecord record)
     {
         if (record.Epoch > _replica.Promise.PromisedEpoch)
-            throw new InvalidDataException($"range {_replica.Range}: record {record.Lsn} of epoch {record.Epoch} is above the promise {_replica.Promise.PromisedEpoch}");
+            throw new InvalidDataException(
+                $"range {_replica.Range}: record {record.Lsn} of epoch {record.Epoch} is above the "
+                    + $"promise {_replica.Promise.PromisedEpoch}"
+            );
     }
 
     private Timestamp BelowIntents(Timestamp snapshot)
     {
         if (!_replica.IsLoaded)
             return Timestamp.Zero; // undecided intents are not loaded yet
-        return _replica.Transactions.Prepared.Oldest is { } oldest && oldest <= snapshot && !TransactionFaults.ForgetIntentInClosed
+        return
+            _replica.Transactions.Prepared.Oldest is { } oldest
+            && oldest <= snapshot
+            && !TransactionFaults.ForgetIntentInClosed
             ? oldest.Previous
             : snapshot;
     }

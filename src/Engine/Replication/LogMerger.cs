@@ -6,26 +6,38 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Makes one replica's log equal to a leader's: equal records stay, the first one that differs is cut off with all that follow it, and missing ones are
-/// appended.
-/// <para>What holds: no committed record is ever truncated. Every member is called in the replica's turn (<see cref="ReplicaAcceptor"/>).</para>
+/// Makes one replica's log equal to a leader's: equal records stay, the first one that differs is cut off with all that
+/// follow it, and missing ones are appended.
+/// <para>
+/// What holds: no committed record is ever truncated. Every member is called in the replica's turn
+/// (<see cref="ReplicaAcceptor"/>).
+/// </para>
 /// </summary>
 internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDisposable
 {
-    /// <summary>How much of a full disk's reserve records may use if a leader's first record is the last of them.</summary>
+    /// <summary>
+    /// How much of a full disk's reserve records may use if a leader's first record is the last of them.
+    /// </summary>
     private const int ReserveBytes = 4096;
 
     private readonly WriteAheadLog _log = replica.Log;
     private readonly WalBatch _batch = new(); // of the current call
 
-    /// <summary>Makes the log equal to the sender's from <paramref name="prev"/>, where both agree, to the end of its records.</summary>
+    /// <summary>
+    /// Makes the log equal to the sender's from <paramref name="prev"/>, where both agree, to the end of its records.
+    /// </summary>
     /// <returns>The last record that was sent.</returns>
     /// <exception cref="DiskFullException">Nothing was appended; records that differed may be cut off.</exception>
     /// <exception cref="InvalidDataException">The records contradict what is committed here.</exception>
     public Lsn Merge(Lsn prev, ReadOnlyMemory<byte> records)
     {
         var incoming = LogWindow.EndOf(records, prev);
-        if (incoming.Last <= _log.LastLsn && incoming.Last > prev && Matches(incoming.Last, incoming.LastEpoch) && !ReplicationFaults.TruncateAlways)
+        if (
+            incoming.Last <= _log.LastLsn
+            && incoming.Last > prev
+            && Matches(incoming.Last, incoming.LastEpoch)
+            && !ReplicationFaults.TruncateAlways
+        )
             return incoming.Last; // two logs with the same epoch at an LSN are the same up to it
         var (fresh, at) = BehindOwn(records, prev);
         while (!fresh.IsEmpty && at.Next <= _log.LastLsn && Matches(at.Next, WalRecordCodec.EpochOf(fresh.Span)))
@@ -52,10 +64,13 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     public void Dispose() => _batch.Dispose();
 
     /// <summary>
-    /// Skips records that the log has already: if its last record is among those that were sent, all before it match too. A leader that did not hear the answer sends the
-    /// same records again with more after them. Comparing them one by one would read the log for each, and take longer with every repetition.
+    /// Skips records that the log has already: if its last record is among those that were sent, all before it match
+    /// too. A leader that did not hear the answer sends the same records again with more after them. Comparing them one
+    /// by one would read the log for each, and take longer with every repetition.
     /// </summary>
-    /// <returns>The rest and the LSN that it follows; everything when the last own record is not there, or under another epoch.</returns>
+    /// <returns>
+    /// The rest and the LSN that it follows; everything when the last own record is not there, or under another epoch.
+    /// </returns>
     private (ReadOnlyMemory<byte> Fresh, Lsn Prev) BehindOwn(ReadOnlyMemory<byte> records, Lsn prev)
     {
         var (last, lastEpoch) = (_log.LastLsn, _log.LastEpoch);
@@ -79,7 +94,9 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         if (from > _log.LastLsn)
             return;
         if (from <= applier.CommitLsn)
-            throw new InvalidDataException($"range {replica.Range}: a leader's record {from} differs, and {applier.CommitLsn} is committed");
+            throw new InvalidDataException(
+                $"range {replica.Range}: a leader's record {from} differs, and {applier.CommitLsn} is committed"
+            );
         _log.TruncateSuffix(from);
         lock (replica.Gate)
         {
@@ -105,7 +122,10 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         _batch.Clear();
     }
 
-    /// <summary>Whether the replica needs these records to serve reads: the first records of leaders. A replica that was away may lack several of them, and little else.</summary>
+    /// <summary>
+    /// Whether the replica needs these records to serve reads: the first records of leaders. A replica that was away
+    /// may lack several of them, and little else.
+    /// </summary>
     private static bool MayTakeOfReserve(ReadOnlyMemory<byte> records)
     {
         var mayHoldOthers = records.Length <= ReserveBytes;

@@ -9,16 +9,23 @@ namespace GrainDb.Engine.Replication;
 /// <summary>Records in the encoding in which replicas send them.</summary>
 internal static class LogWindow
 {
-    /// <summary>What is wrong with records that should follow <paramref name="prev"/> densely, with no epoch above <paramref name="epoch"/>; null when nothing is.</summary>
+    /// <summary>
+    /// What is wrong with records that should follow <paramref name="prev"/> densely, with no epoch above
+    /// <paramref name="epoch"/>; null when nothing is.
+    /// </summary>
     public static string? ProblemOf(ReadOnlyMemory<byte> records, Lsn prev, Epoch epoch)
     {
         var last = Epoch.Zero;
-        for (var rest = records.Span; !rest.IsEmpty;)
+        for (var rest = records.Span; !rest.IsEmpty; )
         {
             if (!WalRecordCodec.TryVerify(rest, out var size, out var problem))
                 return $"a record behind {prev} is damaged: {problem}";
-            if (WalRecordCodec.LsnOf(rest) != prev.Next || WalRecordCodec.EpochOf(rest) is var found && (found < last || found > epoch))
-                return $"record {WalRecordCodec.LsnOf(rest)} of epoch {WalRecordCodec.EpochOf(rest)} stands behind {prev}";
+            if (
+                WalRecordCodec.LsnOf(rest) != prev.Next
+                || WalRecordCodec.EpochOf(rest) is var found && (found < last || found > epoch)
+            )
+                return $"record {WalRecordCodec.LsnOf(rest)} of epoch {WalRecordCodec.EpochOf(rest)} "
+                    + $"stands behind {prev}";
             (prev, last) = (prev.Next, WalRecordCodec.EpochOf(rest));
             rest = rest[size..];
         }
@@ -26,7 +33,9 @@ internal static class LogWindow
         return null;
     }
 
-    /// <summary>The last of records that were checked (<paramref name="prev"/> when there is none) and its epoch.</summary>
+    /// <summary>
+    /// The last of records that were checked (<paramref name="prev"/> when there is none) and its epoch.
+    /// </summary>
     public static (Lsn Last, Epoch LastEpoch) EndOf(ReadOnlyMemory<byte> records, Lsn prev)
     {
         var last = Epoch.Zero;
@@ -38,7 +47,7 @@ internal static class LogWindow
     /// <summary>The records one by one; they were checked.</summary>
     public static IEnumerable<WalRecord> Enumerate(ReadOnlyMemory<byte> records)
     {
-        for (var rest = records; !rest.IsEmpty;)
+        for (var rest = records; !rest.IsEmpty; )
         {
             var record = WalRecordCodec.DecodeChecked(rest, out var size);
             rest = rest[size..];

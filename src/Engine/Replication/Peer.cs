@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
-/// <summary>What a leader knows of another replica. At most one append or snapshot block is under way to it. The owner synchronizes.</summary>
+/// <summary>
+/// What a leader knows of another replica. At most one append or snapshot block is under way to it. The owner
+/// synchronizes.
+/// </summary>
 internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
 {
     public ReplicaDescriptor Replica { get; } = replica;
@@ -11,13 +14,18 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// <summary>The next record to send.</summary>
     public Lsn Next { get; set; } = next;
 
-    /// <summary>The first record that was logged after it became a peer. A newcomer copies what lies before at a bounded rate.</summary>
+    /// <summary>
+    /// The first record that was logged after it became a peer. A newcomer copies what lies before at a bounded rate.
+    /// </summary>
     public Lsn FirstNew { get; } = next;
 
     /// <summary>How far that copy is ahead of its rate. Only the request that is under way uses it.</summary>
     public TimeSpan CopyAhead { get; set; }
 
-    /// <summary>Up to here its durable log equals this leader's. Falls only if the replica turns out to have lost acknowledged records.</summary>
+    /// <summary>
+    /// Up to here its durable log equals this leader's. Falls only if the replica turns out to have lost acknowledged
+    /// records.
+    /// </summary>
     public Lsn Match { get; set; }
 
     /// <summary>What it had applied when it last answered.</summary>
@@ -56,10 +64,15 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// <summary>The recovery that it is in; empty when it votes.</summary>
     public Guid Recovery { get; set; }
 
-    /// <summary>Number of the last request sent when the leader learned of the recovery: only a confirmation by later ones counts.</summary>
+    /// <summary>
+    /// Number of the last request sent when the leader learned of the recovery: only a confirmation by later ones
+    /// counts.
+    /// </summary>
     public long RecoveryAskedAt { get; set; }
 
-    /// <summary>It votes again when it has everything up to here; zero until the leader has confirmed its epoch.</summary>
+    /// <summary>
+    /// It votes again when it has everything up to here; zero until the leader has confirmed its epoch.
+    /// </summary>
     public Lsn RejoinLsn { get; set; }
 
     /// <summary>Blocks of snapshots that it took.</summary>

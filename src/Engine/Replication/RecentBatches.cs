@@ -2,7 +2,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
-/// <summary>The last batches of a leader, for followers that lack a few records: without gaps, oldest first. The owner synchronizes.</summary>
+/// <summary>
+/// The last batches of a leader, for followers that lack a few records: without gaps, oldest first. The owner
+/// synchronizes.
+/// </summary>
 internal sealed class RecentBatches
 {
     private Batch[] _batches = new Batch[16];

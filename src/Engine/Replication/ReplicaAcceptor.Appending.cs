@@ -12,11 +12,14 @@ public sealed partial class ReplicaAcceptor
     private Guid _recovery = Guid.Empty;
 
     /// <summary>
-    /// Appends what a leader sends, makes it durable, and grants the leader a lease. The host calls <see cref="ApplyCommitted"/> after it has sent the answer, so that a
-    /// commit does not wait until followers have applied others.
+    /// Appends what a leader sends, makes it durable, and grants the leader a lease. The host calls
+    /// <see cref="ApplyCommitted"/> after it has sent the answer, so that a commit does not wait until followers have
+    /// applied others.
     /// </summary>
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
-    /// <exception cref="InvalidDataException">The leader's records contradict what is committed here. The range must stop.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The leader's records contradict what is committed here. The range must stop.
+    /// </exception>
     public AppendAnswer Append(AppendRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -28,10 +31,14 @@ public sealed partial class ReplicaAcceptor
         return answer;
     }
 
-    /// <summary>The same, but gives up when the replica stays busy for longer than <paramref name="patience"/>.</summary>
+    /// <summary>
+    /// The same, but gives up when the replica stays busy for longer than <paramref name="patience"/>.
+    /// </summary>
     /// <returns>Null when it gave up; nothing happened.</returns>
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
-    /// <exception cref="InvalidDataException">The leader's records contradict what is committed here. The range must stop.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The leader's records contradict what is committed here. The range must stop.
+    /// </exception>
     public AppendAnswer? TryAppend(AppendRequest request, TimeSpan patience)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -79,7 +86,12 @@ public sealed partial class ReplicaAcceptor
 
     /// <summary>Makes a batch of the candidate or leader on this node durable.</summary>
     /// <returns>False when the replica follows another one by now; nothing was written.</returns>
-    internal bool TryAppendOwn(WalBatch batch, Epoch epoch, Candidate candidate, (Lsn Lsn, RangeConfiguration Configuration)[] configurations)
+    internal bool TryAppendOwn(
+        WalBatch batch,
+        Epoch epoch,
+        Candidate candidate,
+        (Lsn Lsn, RangeConfiguration Configuration)[] configurations
+    )
     {
         lock (_turn)
         {
@@ -99,7 +111,10 @@ public sealed partial class ReplicaAcceptor
 
     /// <summary>Makes sure that the disk has room for an own append.</summary>
     /// <param name="recordBytes">Bytes of its records.</param>
-    /// <param name="isFirst">Whether it is only the first record of a leader. It may use the reserve: without it nobody could read from a full disk.</param>
+    /// <param name="isFirst">
+    /// Whether it is only the first record of a leader. It may use the reserve: without it nobody could read from a
+    /// full disk.
+    /// </param>
     internal void EnsureRoom(int recordBytes, bool isFirst)
     {
         lock (_turn)
@@ -112,15 +127,25 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>Copies records of the best log into this one, for a candidate on this node.</summary>
-    /// <returns>The last record that was copied; null when the replica follows another one, or the records do not continue its log.</returns>
+    /// <returns>
+    /// The last record that was copied; null when the replica follows another one, or the records do not continue its
+    /// log.
+    /// </returns>
     internal Lsn? TryAdopt(Epoch epoch, Candidate candidate, Lsn prev, Epoch prevEpoch, ReadOnlyMemory<byte> records)
     {
         lock (_turn)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            if (!StandsBy(epoch, candidate) || Replica.Log.LastLsn < prev || !Replica.Log.TryGetEpoch(prev, out var here) || here != prevEpoch)
+            if (
+                !StandsBy(epoch, candidate)
+                || Replica.Log.LastLsn < prev
+                || !Replica.Log.TryGetEpoch(prev, out var here)
+                || here != prevEpoch
+            )
                 return null;
-            return ReplicationFaults.UnfencedFetch || LogWindow.ProblemOf(records, prev, epoch) is null ? _log.Merge(prev, records) : null;
+            return ReplicationFaults.UnfencedFetch || LogWindow.ProblemOf(records, prev, epoch) is null
+                ? _log.Merge(prev, records)
+                : null;
         }
     }
 
@@ -137,11 +162,17 @@ public sealed partial class ReplicaAcceptor
             var log = Replica.Log;
             if (request.From < log.FirstLsn || !log.TryGetEpoch(new Lsn(request.From.Value - 1), out var prevEpoch))
                 return new FetchAnswer { IsServed = true, IsTruncated = true };
-            return new FetchAnswer { IsServed = true, PrevEpoch = prevEpoch, Records = LogWindow.Read(log, request.From, request.MaxBytes) };
+            return new FetchAnswer
+            {
+                IsServed = true,
+                PrevEpoch = prevEpoch,
+                Records = LogWindow.Read(log, request.From, request.MaxBytes),
+            };
         }
     }
 
-    private bool StandsBy(Epoch epoch, Candidate candidate) => Replica.Promise.PromisedEpoch == epoch && Promised == candidate;
+    private bool StandsBy(Epoch epoch, Candidate candidate) =>
+        Replica.Promise.PromisedEpoch == epoch && Promised == candidate;
 
     /// <summary>Accepts the sender as the leader of its epoch; otherwise says why not.</summary>
     private AppendOutcome? Follow(Guid replica, Epoch epoch, Candidate leader, Timestamp clock, out IContender? deposed)
@@ -152,7 +183,8 @@ public sealed partial class ReplicaAcceptor
         if (epoch < Replica.Promise.PromisedEpoch && !ReplicationFaults.SkipEpochCheck)
             return AppendOutcome.Refused;
 
-        // The release overtook this message. Following it would end the heir's campaign, and grant a lease that nobody gives back.
+        // The release overtook this message. Following it would end the heir's campaign, and grant a lease that nobody
+        // gives back.
         if (epoch == _leases.ReleasedEpoch)
             return AppendOutcome.Refused;
         if (!Replica.Clock.TryReceive(clock))
@@ -175,7 +207,8 @@ public sealed partial class ReplicaAcceptor
         if (request.PrevLsn > log.LastLsn)
             return Answer(AppendOutcome.Gap) with { NextLsn = log.LastLsn.Next };
         if (!log.TryGetEpoch(request.PrevLsn, out var here))
-            return Answer(AppendOutcome.Gap) with { NextLsn = Applier.CommitLsn.Next }; // the log begins later, and everything before it is committed
+            // The log begins later, and everything before it is committed.
+            return Answer(AppendOutcome.Gap) with { NextLsn = Applier.CommitLsn.Next };
         if (here != request.PrevEpoch)
             return Answer(AppendOutcome.Conflict) with { NextLsn = Applier.CommitLsn.Next };
         Lsn verified;
@@ -192,8 +225,17 @@ public sealed partial class ReplicaAcceptor
         Applier.Commit(request.CommitLsn < bound ? request.CommitLsn : bound, verified, request.Closed);
         var full = WhyFull();
         if (IsRecovering && !TryRejoin(request, verified) && !ReplicationFaults.RecoveringVotes)
-            return Answer(AppendOutcome.Recovering) with { DurableLsn = verified, NextLsn = verified.Next, Recovery = _recovery };
-        return Answer(AppendOutcome.Accepted) with { DurableLsn = ReplicationFaults.AckLastLsn ? log.LastLsn : verified, Detail = full };
+            return Answer(AppendOutcome.Recovering) with
+            {
+                DurableLsn = verified,
+                NextLsn = verified.Next,
+                Recovery = _recovery,
+            };
+        return Answer(AppendOutcome.Accepted) with
+        {
+            DurableLsn = ReplicationFaults.AckLastLsn ? log.LastLsn : verified,
+            Detail = full,
+        };
     }
 
     /// <summary>Null when there is room again: every heartbeat checks a full disk.</summary>
@@ -212,14 +254,19 @@ public sealed partial class ReplicaAcceptor
         }
     }
 
-    /// <summary>A leader knows that this replica lost acknowledged records. A late repetition of that message costs one more recovery.</summary>
+    /// <summary>
+    /// A leader knows that this replica lost acknowledged records. A late repetition of that message costs one more
+    /// recovery.
+    /// </summary>
     private void GiveVoteUp()
     {
         _recovery = Guid.NewGuid(); // a late message about an earlier one must not end it
         Replica.WritePromise(Replica.Promise with { ReplicaState = (byte)ReplicaState.Recovering });
     }
 
-    /// <summary>Gives the replica its vote back, durably, when it has everything that it may ever have acknowledged.</summary>
+    /// <summary>
+    /// Gives the replica its vote back, durably, when it has everything that it may ever have acknowledged.
+    /// </summary>
     private bool TryRejoin(AppendRequest request, Lsn verified)
     {
         if (_recovery == Guid.Empty)
@@ -230,12 +277,13 @@ public sealed partial class ReplicaAcceptor
         return true;
     }
 
-    private AppendAnswer Answer(AppendOutcome outcome) => new()
-    {
-        Outcome = outcome,
-        PromisedEpoch = Replica.Promise.PromisedEpoch,
-        AppliedLsn = Replica.AppliedLsn,
-        Clock = Replica.Clock.Last,
-        Recovery = _recovery,
-    };
+    private AppendAnswer Answer(AppendOutcome outcome) =>
+        new()
+        {
+            Outcome = outcome,
+            PromisedEpoch = Replica.Promise.PromisedEpoch,
+            AppliedLsn = Replica.AppliedLsn,
+            Clock = Replica.Clock.Last,
+            Recovery = _recovery,
+        };
 }

@@ -7,8 +7,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Filling the replica of a range that was split off, from the replica of the old range on the same node. All its replicas begin with the same state, at
-/// the position, epoch and timestamp of the split. Before that, none of them votes. So whoever is elected has everything from before the split.
+/// Filling the replica of a range that was split off, from the replica of the old range on the same node. All its
+/// replicas begin with the same state, at the position, epoch and timestamp of the split. Before that, none of them
+/// votes. So whoever is elected has everything from before the split.
 /// </summary>
 public sealed partial class ReplicaAcceptor
 {
@@ -20,22 +21,38 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Whether a snapshot from the leader would only repeat what this node has. In the turn.</summary>
     private bool IsBeingFilled => _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillPatience);
 
-    /// <summary>Fills the replica, which then votes. Durable when it returns; a crash before that leaves it empty. Blocks, but other work continues.</summary>
+    /// <summary>
+    /// Fills the replica, which then votes. Durable when it returns; a crash before that leaves it empty. Blocks, but
+    /// other work continues.
+    /// </summary>
     /// <param name="old">The replica of the old range.</param>
     /// <param name="split">Its unfinished split.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    /// <returns>False if that is impossible now. The caller must try again, with the split that is unfinished then; if there is none, a leader fills the replica.</returns>
+    /// <returns>
+    /// False if that is impossible now. The caller must try again, with the split that is unfinished then; if there is
+    /// none, a leader fills the replica.
+    /// </returns>
     /// <exception cref="DiskFullException">The disk is full.</exception>
     /// <exception cref="WalBrokenException">The replica is broken.</exception>
     public bool TryFill(RangeReplica old, RangeSplit split, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(old);
         ArgumentNullException.ThrowIfNull(split);
-        return TryFill(split.Lsn, split.Epoch, split.Timestamp, split.Head.Voters, into => old.TryCopy(split, into, cancellationToken));
+        return TryFill(split.Lsn, split.Epoch, split.Timestamp, split.Head.Voters, into =>
+            old.TryCopy(split, into, cancellationToken)
+        );
     }
 
-    /// <summary>Fills the replica with any first state. Its log continues after a position, and above a timestamp.</summary>
-    internal bool TryFill(Lsn lsn, Epoch epoch, Timestamp timestamp, RangeConfiguration voters, Func<BlockWriter, bool> tryCopy)
+    /// <summary>
+    /// Fills the replica with any first state. Its log continues after a position, and above a timestamp.
+    /// </summary>
+    internal bool TryFill(
+        Lsn lsn,
+        Epoch epoch,
+        Timestamp timestamp,
+        RangeConfiguration voters,
+        Func<BlockWriter, bool> tryCopy
+    )
     {
         SnapshotInstall install;
         lock (_turn)

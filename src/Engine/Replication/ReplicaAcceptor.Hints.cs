@@ -1,6 +1,9 @@
 namespace GrainDb.Engine.Replication;
 
-/// <summary>Carrying the commit position and the closed timestamp over a restart. See docs/protocols/readers.md for why that is safe.</summary>
+/// <summary>
+/// Carrying the commit position and the closed timestamp over a restart. See docs/protocols/readers.md for why that is
+/// safe.
+/// </summary>
 public sealed partial class ReplicaAcceptor
 {
     /// <summary>Returns what the replica has applied and closed now. May read the log.</summary>
@@ -18,8 +21,8 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>
-    /// Takes a hint that this replica gave before. A log with the hint's record equals the committed log up to there. Any other log ignores the hint.
-    /// The host calls <see cref="ApplyCommitted"/> afterwards.
+    /// Takes a hint that this replica gave before. A log with the hint's record equals the committed log up to there.
+    /// Any other log ignores the hint. The host calls <see cref="ApplyCommitted"/> afterwards.
     /// </summary>
     /// <exception cref="IOException">The log cannot be read.</exception>
     public void TakeHint(CommitHint hint)

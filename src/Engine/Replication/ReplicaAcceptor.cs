@@ -9,17 +9,20 @@ namespace GrainDb.Engine.Replication;
 /// One replica as candidates and leaders see it: it promises, appends and grants leases. See
 /// docs/protocols/replication.md for the steps.
 /// <para>
-/// States, durable in the hard state: member (promises and acknowledges) or recovering (takes data, and neither promises nor acknowledges until it
-/// holds everything up to the LSN that a confirmed leader names). Volatile: the lease granted, the largest lease timestamp, the commit position
-/// (<see cref="LogApplier"/>); a restarted replica makes up for having forgotten them by promising nothing for a lease and the largest clock offset.
+/// States, durable in the hard state: member (promises and acknowledges) or recovering (takes data, and neither
+/// promises nor acknowledges until it holds everything up to the LSN that a confirmed leader names). Volatile: the
+/// lease granted, the largest lease timestamp, the commit position (<see cref="LogApplier"/>); a restarted replica
+/// makes up for having forgotten them by promising nothing for a lease and the largest clock offset.
 /// </para>
 /// <para>
-/// What holds: whatever an answer says is durable before it is given. No promise and no append of an epoch below the promised one. What is
-/// applied is committed, and is never truncated. After a crash the promise and the log are as they were last answered.
+/// What holds: whatever an answer says is durable before it is given. No promise and no append of an epoch below the
+/// promised one. What is applied is committed, and is never truncated. After a crash the promise and the log are as
+/// they were last answered.
 /// </para>
-/// Every call blocks for its disk work. Calls may come from several threads; they take turns. What changes the log is done by parts that are called
-/// in the turn: <see cref="LogMerger"/>, <see cref="SnapshotReceiver"/>, <see cref="LogApplier"/>. Source: Raft (Ongaro, 2014) with a leader
-/// suggested from outside, and leases as in its section 6.4.1.
+/// Every call blocks for its disk work. Calls may come from several threads; they take turns. What changes the log is
+/// done by parts that are called in the turn: <see cref="LogMerger"/>, <see cref="SnapshotReceiver"/>,
+/// <see cref="LogApplier"/>. Source: Raft (Ongaro, 2014) with a leader suggested from outside, and leases as in its
+/// section 6.4.1.
 /// </summary>
 public sealed partial class ReplicaAcceptor : IDisposable
 {
@@ -75,7 +78,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
         /// <summary>Whether it has the lease. Then its own replica follows nobody else.</summary>
         bool HasLease { get; }
 
-        /// <summary>Ends its lease, and its own replica counts for it no more. Quick and without locks: called in the replica's turn.</summary>
+        /// <summary>
+        /// Ends its lease, and its own replica counts for it no more. Quick and without locks: called in the replica's
+        /// turn.
+        /// </summary>
         void Fence();
 
         /// <summary>The replica follows another candidate or leader. Called without a lock, on any thread.</summary>
@@ -95,7 +101,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
     public Guid Id => Replica.Options.Incarnation;
 
     /// <summary>Whether it has no vote, because it may have lost records.</summary>
-    public bool IsRecovering => Replica.Promise.ReplicaState is (byte)ReplicaState.Recovering or ReplicaFiles.UnfilledState;
+    public bool IsRecovering =>
+        Replica.Promise.ReplicaState is (byte)ReplicaState.Recovering or ReplicaFiles.UnfilledState;
 
     /// <summary>The newest configuration in its log, committed or not.</summary>
     public RangeConfiguration Configuration
@@ -116,7 +123,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Whether it heard a leader that has not said that it stops.</summary>
     public bool ExpectsLeader { get; private set; }
 
-    /// <summary>The node that the last leader asked to lead next; empty when it asked none, or another one leads by now.</summary>
+    /// <summary>
+    /// The node that the last leader asked to lead next; empty when it asked none, or another one leads by now.
+    /// </summary>
     public string Heir { get; private set; } = "";
 
     /// <summary>How long ago the lease that was granted last ended; not positive while it runs.</summary>
@@ -125,7 +134,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Times and bounds.</summary>
     public ReplicationOptions Options => _options;
 
-    /// <summary>Promises to accept no lower epoch, unless another leader's lease is running. Durable when it returns. A trial changes nothing.</summary>
+    /// <summary>
+    /// Promises to accept no lower epoch, unless another leader's lease is running. Durable when it returns. A trial
+    /// changes nothing.
+    /// </summary>
     /// <exception cref="WalBrokenException">The promise cannot be written: the replica is broken.</exception>
     public PromiseAnswer Promise(PromiseRequest request)
     {
@@ -148,7 +160,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
         return answer;
     }
 
-    /// <summary>A leader stopped: its lease need not be waited for. Ignored unless its epoch is the promised one.</summary>
+    /// <summary>
+    /// A leader stopped: its lease need not be waited for. Ignored unless its epoch is the promised one.
+    /// </summary>
     public void Release(ReleaseNotice notice)
     {
         ArgumentNullException.ThrowIfNull(notice);
@@ -164,7 +178,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
     {
         lock (_turn)
         {
-            if (notice.Replica != Id || (notice.Epoch != Replica.Promise.PromisedEpoch && !ReplicationFaults.AnyRelease))
+            if (
+                notice.Replica != Id
+                || (notice.Epoch != Replica.Promise.PromisedEpoch && !ReplicationFaults.AnyRelease)
+            )
                 return;
             (ExpectsLeader, Heir) = (false, notice.Heir);
             _leases.Release(notice.Epoch, notice.LowWater);
@@ -172,8 +189,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
     }
 
     /// <summary>
-    /// Names the candidate or leader on this node. An earlier one is over: the replica is about to promise itself to the new one, and without its own replica a leader may
-    /// neither serve on its lease nor close time.
+    /// Names the candidate or leader on this node. An earlier one is over: the replica is about to promise itself to
+    /// the new one, and without its own replica a leader may neither serve on its lease nor close time.
     /// </summary>
     internal void SetContender(IContender contender)
     {
@@ -210,7 +227,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
         }
     }
 
-    /// <summary>Takes one block of a snapshot. An interrupted transfer continues; another sender starts a new one.</summary>
+    /// <summary>
+    /// Takes one block of a snapshot. An interrupted transfer continues; another sender starts a new one.
+    /// </summary>
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     public SnapshotAnswer ReceiveSnapshot(SnapshotChunk chunk)
     {
@@ -232,8 +251,12 @@ public sealed partial class ReplicaAcceptor : IDisposable
         return answer;
     }
 
-    /// <summary>Applies what is committed. May run beside the next append. Does nothing until the state is loaded.</summary>
-    /// <exception cref="InvalidDataException">A committed record cannot be understood, or is not in the log. The range must stop.</exception>
+    /// <summary>
+    /// Applies what is committed. May run beside the next append. Does nothing until the state is loaded.
+    /// </summary>
+    /// <exception cref="InvalidDataException">
+    /// A committed record cannot be understood, or is not in the log. The range must stop.
+    /// </exception>
     public void ApplyCommitted()
     {
         while (true)
@@ -250,14 +273,18 @@ public sealed partial class ReplicaAcceptor : IDisposable
         }
     }
 
-    /// <summary>Reads the state into memory (<see cref="RangeReplica.Load"/>), and applies what was committed meanwhile.</summary>
+    /// <summary>
+    /// Reads the state into memory (<see cref="RangeReplica.Load"/>), and applies what was committed meanwhile.
+    /// </summary>
     public void Load()
     {
         Replica.Load();
         ApplyCommitted();
     }
 
-    /// <summary>Applies what the leader on this node knows to be committed, up to an LSN below its own records.</summary>
+    /// <summary>
+    /// Applies what the leader on this node knows to be committed, up to an LSN below its own records.
+    /// </summary>
     internal void CommitAndApply(Lsn upTo)
     {
         lock (_turn)
@@ -283,14 +310,15 @@ public sealed partial class ReplicaAcceptor : IDisposable
             RecordPromise(epoch, candidate);
     }
 
-    private PromiseAnswer Granted() => Answer(PromiseOutcome.Granted) with
-    {
-        LastEpoch = Replica.Log.LastEpoch,
-        LastLsn = Replica.Log.LastLsn,
-        CommitLsn = Applier.CommitLsn,
-        MaxLeaseTimestamp = _leases.MaxLeaseTimestamp,
-        Closed = Applier.ClosedByLeader,
-    };
+    private PromiseAnswer Granted() =>
+        Answer(PromiseOutcome.Granted) with
+        {
+            LastEpoch = Replica.Log.LastEpoch,
+            LastLsn = Replica.Log.LastLsn,
+            CommitLsn = Applier.CommitLsn,
+            MaxLeaseTimestamp = _leases.MaxLeaseTimestamp,
+            Closed = Applier.ClosedByLeader,
+        };
 
     private PromiseAnswer? WhyNotPromise(PromiseRequest request)
     {
@@ -301,11 +329,18 @@ public sealed partial class ReplicaAcceptor : IDisposable
         if (!Replica.Clock.TryReceive(request.Clock))
             return Answer(PromiseOutcome.Unable);
         var promise = Replica.Promise;
-        if (request.Epoch < promise.PromisedEpoch || (request.Epoch == promise.PromisedEpoch && Promised != request.Candidate))
+        if (
+            request.Epoch < promise.PromisedEpoch
+            || (request.Epoch == promise.PromisedEpoch && Promised != request.Candidate)
+        )
             return Answer(PromiseOutcome.HigherEpoch);
         if (_leases.Holder != request.Candidate && _leases.IsRunning && !ReplicationFaults.ForgetLease)
             return Answer(PromiseOutcome.LeaseRunning) with { LeaseRemaining = -_leases.OverFor };
-        if (_contender is { HasLease: true } leader && leader.Candidate != request.Candidate && !ReplicationFaults.ForgetLease)
+        if (
+            _contender is { HasLease: true } leader
+            && leader.Candidate != request.Candidate
+            && !ReplicationFaults.ForgetLease
+        )
             return Answer(PromiseOutcome.LeaseRunning) with { LeaseRemaining = _options.LeaseDuration };
         var quiet = RestartWait - _time.GetElapsedTime(_leases.ProcessStarted);
         if (_mayHaveGranted && !_leases.IsReleased && quiet > TimeSpan.Zero && !ReplicationFaults.NoRestartWait)
@@ -314,31 +349,49 @@ public sealed partial class ReplicaAcceptor : IDisposable
     }
 
     /// <summary>
-    /// How long a replica promises nothing after its process began, if it may have granted a lease before: until that lease is over, and the wall clock is past every
-    /// snapshot that was read. The log has timestamps of writes only. A snapshot may be ahead of the wall clock by the largest offset between clocks.
+    /// How long a replica promises nothing after its process began, if it may have granted a lease before: until that
+    /// lease is over, and the wall clock is past every snapshot that was read. The log has timestamps of writes only. A
+    /// snapshot may be ahead of the wall clock by the largest offset between clocks.
     /// </summary>
-    private TimeSpan RestartWait => Replica.Clock.MaxOffset + (IsAlone ? TimeSpan.FromMilliseconds(1) : _options.LeaseDuration);
+    private TimeSpan RestartWait =>
+        Replica.Clock.MaxOffset + (IsAlone ? TimeSpan.FromMilliseconds(1) : _options.LeaseDuration);
 
-    /// <summary>Whether this is the only voter, and its last leader ran on this node: then no other node holds a lease from it.</summary>
+    /// <summary>
+    /// Whether this is the only voter, and its last leader ran on this node: then no other node holds a lease from it.
+    /// </summary>
     private bool IsAlone
     {
         get
         {
             var configuration = Configuration;
-            return configuration is { IsJoint: false, Voters: [var only] } && only.Id == Id && Replica.Promise.PromisedNode == only.Node;
+            return configuration is { IsJoint: false, Voters: [var only] }
+                && only.Id == Id
+                && Replica.Promise.PromisedNode == only.Node;
         }
     }
 
     private Candidate Promised => new(Replica.Promise.PromisedNode, Replica.Promise.PromisedNonce);
 
     private PromiseAnswer Answer(PromiseOutcome outcome) =>
-        new() { Outcome = outcome, PromisedEpoch = Replica.Promise.PromisedEpoch, Clock = Replica.Clock.Last };
+        new()
+        {
+            Outcome = outcome,
+            PromisedEpoch = Replica.Promise.PromisedEpoch,
+            Clock = Replica.Clock.Last,
+        };
 
     /// <summary>Makes the promise durable if it is new.</summary>
     private void RecordPromise(Epoch epoch, Candidate candidate)
     {
         if (Replica.Promise.PromisedEpoch != epoch || Promised != candidate)
-            Replica.WritePromise(Replica.Promise with { PromisedEpoch = epoch, PromisedNode = candidate.Node, PromisedNonce = candidate.Nonce });
+            Replica.WritePromise(
+                Replica.Promise with
+                {
+                    PromisedEpoch = epoch,
+                    PromisedNode = candidate.Node,
+                    PromisedNonce = candidate.Nonce,
+                }
+            );
     }
 
     /// <summary>Removes the contender on this node if the replica follows another one now.</summary>

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Leases, confirmations and closed timestamps. The leader's lease counts from the sending of the quorum-th newest acknowledged request, and ends
-/// before any of the followers' grants, which count from its receipt. Monotonic clocks only.
+/// Leases, confirmations and closed timestamps. The leader's lease counts from the sending of the quorum-th newest
+/// acknowledged request, and ends before any of the followers' grants, which count from its receipt. Monotonic clocks
+/// only.
 /// </summary>
 internal sealed partial class ReplicatedLog
 {
@@ -27,17 +28,18 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>
-    /// Whether a value that was read at or below <paramref name="at"/> before this call may be answered: no other leader can have served meanwhile, and the next one begins
-    /// above that timestamp. Lock-free.
+    /// Whether a value that was read at or below <paramref name="at"/> before this call may be answered: no other
+    /// leader can have served meanwhile, and the next one begins above that timestamp. Lock-free.
     /// </summary>
     public bool MayAnswer(Timestamp at) =>
-        ReplicationFaults.ReadWithoutLease
-        || (HasLease && at.Value <= Volatile.Read(ref _readableUntil));
+        ReplicationFaults.ReadWithoutLease || (HasLease && at.Value <= Volatile.Read(ref _readableUntil));
 
     /// <summary>Whether the lease is running.</summary>
     public bool HasLease => _time.GetTimestamp() < Volatile.Read(ref _leaseUntil) && !_fenced;
 
-    /// <summary>Ends the lease and all confirmations for good: the own replica follows another leader. Lock-free.</summary>
+    /// <summary>
+    /// Ends the lease and all confirmations for good: the own replica follows another leader. Lock-free.
+    /// </summary>
     public void Fence() => _fenced = true;
 
     /// <summary>How long the lease has been over; zero while it runs.</summary>
@@ -54,7 +56,10 @@ internal sealed partial class ReplicatedLog
     /// <summary>Whether a quorum has promised that a successor begins above a timestamp.</summary>
     public bool IsReadable(Timestamp at) => at.Value <= Volatile.Read(ref _readableUntil);
 
-    /// <summary>Asks a quorum whether this epoch still stands: true when a quorum acknowledged requests that were sent after this call. One round serves all calls before it.</summary>
+    /// <summary>
+    /// Asks a quorum whether this epoch still stands: true when a quorum acknowledged requests that were sent after
+    /// this call. One round serves all calls before it.
+    /// </summary>
     public Task<bool> ConfirmAsync()
     {
         long asked;
@@ -69,7 +74,9 @@ internal sealed partial class ReplicatedLog
         return confirmed;
     }
 
-    /// <summary>Completes with true when a condition on the peers holds, with false when the time is up or leadership ends.</summary>
+    /// <summary>
+    /// Completes with true when a condition on the peers holds, with false when the time is up or leadership ends.
+    /// </summary>
     /// <param name="condition">Asked under the lock: quick, and without effects.</param>
     /// <param name="patience">Looked at on ticks.</param>
     public Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan patience)
@@ -86,13 +93,23 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    /// <summary>Time passes: sends heartbeats, tries again, closes timestamps. The host calls it several times per heartbeat interval.</summary>
+    /// <summary>
+    /// Time passes: sends heartbeats, tries again, closes timestamps. The host calls it several times per heartbeat
+    /// interval.
+    /// </summary>
     public void Tick()
     {
         if (IsDiskStalled())
         {
-            // On another thread: the batch holds the own replica's turn, for which the end of leadership may have to wait.
-            _schedule(() => End(new TimeoutException($"the own disk has not taken a batch for {_options.MaxDiskStall.TotalSeconds:0} s")));
+            // On another thread: the batch holds the own replica's turn, for which the end of leadership may have to
+            // wait.
+            _schedule(() =>
+                End(
+                    new TimeoutException(
+                        $"the own disk has not taken a batch for {_options.MaxDiskStall.TotalSeconds:0} s"
+                    )
+                )
+            );
             return;
         }
 
@@ -103,12 +120,20 @@ internal sealed partial class ReplicatedLog
         Progress();
     }
 
-    /// <summary>Gives back the memory of large batches when no more come: thousands of ranges may have had one.</summary>
+    /// <summary>
+    /// Gives back the memory of large batches when no more come: thousands of ranges may have had one.
+    /// </summary>
     private void ReleaseBuffers()
     {
         lock (_gate)
         {
-            if (_busy || _resting || !_forming.IsEmpty || !_flushing.IsEmpty || _time.GetElapsedTime(_sentAt) < BuffersKept)
+            if (
+                _busy
+                || _resting
+                || !_forming.IsEmpty
+                || !_flushing.IsEmpty
+                || _time.GetElapsedTime(_sentAt) < BuffersKept
+            )
                 return;
             _forming.Dispose();
             _flushing.Dispose();
@@ -118,10 +143,16 @@ internal sealed partial class ReplicatedLog
     private bool IsDiskStalled()
     {
         lock (_gate)
-            return _ended is null && _atDiskSince is { } since && _time.GetElapsedTime(since) > _options.MaxDiskStall && !_peers.Values.All(IsOnlyReader);
+            return _ended is null
+                && _atDiskSince is { } since
+                && _time.GetElapsedTime(since) > _options.MaxDiskStall
+                && !_peers.Values.All(IsOnlyReader);
     }
 
-    /// <summary>Keeps what answering peers still lack in the log, up to a bound. A silent peer, or one that lacks more, gets a snapshot.</summary>
+    /// <summary>
+    /// Keeps what answering peers still lack in the log, up to a bound. A silent peer, or one that lacks more, gets a
+    /// snapshot.
+    /// </summary>
     private void RetainLog()
     {
         var bound = _acceptor.Replica.Log.FirstWithin(_options.MaxRetainedBytes);
@@ -132,7 +163,12 @@ internal sealed partial class ReplicatedLog
             var slowest = _sealed.Next;
             foreach (var peer in _peers.Values)
             {
-                if (!peer.IsLost && peer.Next < slowest && peer.HeardAt != 0 && _time.GetElapsedTime(peer.HeardAt) < _options.RetainFor)
+                if (
+                    !peer.IsLost
+                    && peer.Next < slowest
+                    && peer.HeardAt != 0
+                    && _time.GetElapsedTime(peer.HeardAt) < _options.RetainFor
+                )
                     slowest = peer.Next;
             }
 
@@ -151,7 +187,13 @@ internal sealed partial class ReplicatedLog
     {
         var match = new Lsn(MatchOf(replica.Id));
         var failed = _peers.GetValueOrDefault(replica.Id) is { LastOutcome: not (null or AppendOutcome.Accepted) };
-        return new ReplicaVote(replica.Node, match >= lsn ? ReplicaReply.Ok : failed ? ReplicaReply.Error : ReplicaReply.Timeout, match);
+        return new ReplicaVote(
+            replica.Node,
+            match >= lsn ? ReplicaReply.Ok
+                : failed ? ReplicaReply.Error
+                : ReplicaReply.Timeout,
+            match
+        );
     }
 
     /// <summary>Whether every voter has everything up to an LSN. Under the lock.</summary>
@@ -159,21 +201,34 @@ internal sealed partial class ReplicatedLog
 
     private void RenewLease()
     {
-        var sentAt = (long)Quorum.Reached(_configuration, id => id == _acceptor.Id ? long.MaxValue : (ulong)(_peers.GetValueOrDefault(id)?.AckedAt ?? 0));
+        var sentAt = (long)
+            Quorum.Reached(_configuration, id =>
+                id == _acceptor.Id ? long.MaxValue : (ulong)(_peers.GetValueOrDefault(id)?.AckedAt ?? 0)
+            );
         var length = (long)((_options.LeaseDuration - _options.DriftMargin).TotalSeconds * _time.TimestampFrequency);
-        Volatile.Write(ref _leaseUntil, sentAt == 0 ? long.MinValue : sentAt > long.MaxValue - length ? long.MaxValue : sentAt + length);
+        Volatile.Write(
+            ref _leaseUntil,
+            sentAt == 0 ? long.MinValue
+                : sentAt > long.MaxValue - length ? long.MaxValue
+                : sentAt + length
+        );
         Volatile.Write(
             ref _readableUntil,
-            Quorum.Reached(_configuration, id => id == _acceptor.Id ? ulong.MaxValue : _peers.GetValueOrDefault(id)?.AckedLease.Value ?? 0));
+            Quorum.Reached(_configuration, id =>
+                id == _acceptor.Id ? ulong.MaxValue : _peers.GetValueOrDefault(id)?.AckedLease.Value ?? 0
+            )
+        );
     }
 
-    private bool IsConfirmed(long asked, Guid without) => !_fenced && Quorum.IsReached(
-        _configuration,
-        id => id != without && (id == _acceptor.Id || _peers.GetValueOrDefault(id)?.AckedNumber > asked));
+    private bool IsConfirmed(long asked, Guid without) =>
+        !_fenced
+        && Quorum.IsReached(_configuration, id =>
+            id != without && (id == _acceptor.Id || _peers.GetValueOrDefault(id)?.AckedNumber > asked)
+        );
 
     /// <summary>
-    /// Closes timestamps shortly before the clock. Every record is stamped and enqueued under the replica's gate, so all records after the last one are above the clock.
-    /// Never beyond what a quorum keeps a successor above.
+    /// Closes timestamps shortly before the clock. Every record is stamped and enqueued under the replica's gate, so
+    /// all records after the last one are above the clock. Never beyond what a quorum keeps a successor above.
     /// </summary>
     private void CloseTimestamps()
     {
@@ -195,7 +250,10 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    /// <summary>What is closed once everything up to <paramref name="last"/> is applied: nothing below a record that comes later. Under the lock.</summary>
+    /// <summary>
+    /// What is closed once everything up to <paramref name="last"/> is applied: nothing below a record that comes
+    /// later. Under the lock.
+    /// </summary>
     private Timestamp ClosedAfter(Lsn last)
     {
         if (last >= _closed.After || ReplicationFaults.CloseTooEarly)

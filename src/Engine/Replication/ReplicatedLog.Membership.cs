@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Changing who votes, by joint consensus: newcomers learn until they are within one batch; then a joint configuration, in force when appended, under
-/// which everything needs two majorities; when that is committed, the new one. Source: Raft (Ongaro, 2014), section 4.3, and its use in etcd.
+/// Changing who votes, by joint consensus: newcomers learn until they are within one batch; then a joint configuration,
+/// in force when appended, under which everything needs two majorities; when that is committed, the new one. Source:
+/// Raft (Ongaro, 2014), section 4.3, and its use in etcd.
 /// </summary>
 internal sealed partial class ReplicatedLog
 {
@@ -22,13 +23,19 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    /// <summary>Whether the voters are committed and no change is under way: who is not among them is not needed any more.</summary>
+    /// <summary>
+    /// Whether the voters are committed and no change is under way: who is not among them is not needed any more.
+    /// </summary>
     public bool HasSettledVoters
     {
         get
         {
             lock (_gate)
-                return _ended is null && !_changing && !_configuration.IsJoint && _commit >= _start && IsConfigurationCommitted();
+                return _ended is null
+                    && !_changing
+                    && !_configuration.IsJoint
+                    && _commit >= _start
+                    && IsConfigurationCommitted();
         }
     }
 
@@ -45,7 +52,10 @@ internal sealed partial class ReplicatedLog
         get
         {
             lock (_gate)
-                return [.. _configuration.Members.Where(member => _peers.GetValueOrDefault(member.Id) is { IsLost: true })];
+                return
+                [
+                    .. _configuration.Members.Where(member => _peers.GetValueOrDefault(member.Id) is { IsLost: true }),
+                ];
         }
     }
 
@@ -55,7 +65,12 @@ internal sealed partial class ReplicatedLog
         get
         {
             lock (_gate)
-                return [.. _peers.Values.Select(peer => (peer.Replica, peer.Match, peer.Applied, peer.LastOutcome, peer.Detail))];
+                return
+                [
+                    .. _peers.Values.Select(peer =>
+                        (peer.Replica, peer.Match, peer.Applied, peer.LastOutcome, peer.Detail)
+                    ),
+                ];
         }
     }
 
@@ -63,16 +78,30 @@ internal sealed partial class ReplicatedLog
     public bool IsCaughtUp(Guid replica)
     {
         lock (_gate)
-            return _peers.GetValueOrDefault(replica) is { } peer && peer.Match >= _sealed && peer is { LastOutcome: AppendOutcome.Accepted, Detail: null };
+            return _peers.GetValueOrDefault(replica) is { } peer
+                && peer.Match >= _sealed
+                && peer is { LastOutcome: AppendOutcome.Accepted, Detail: null };
     }
 
-    /// <summary>Changes the voters. One change at a time. A failed change may still happen: the next leader finishes a joint configuration that is in the log.</summary>
+    /// <summary>
+    /// Changes the voters. One change at a time. A failed change may still happen: the next leader finishes a joint
+    /// configuration that is in the log.
+    /// </summary>
     /// <param name="voters">The voters to be; new ones must exist by now, under ids that were never used.</param>
-    /// <param name="patience">How long newcomers may pause while they catch up, and each step may take to be committed.</param>
+    /// <param name="patience">
+    /// How long newcomers may pause while they catch up, and each step may take to be committed.
+    /// </param>
     /// <param name="enqueue">Enqueues a configuration record.</param>
-    /// <param name="catchingUp">Nobody wants the newcomers any more. What is proposed by then happens all the same.</param>
+    /// <param name="catchingUp">
+    /// Nobody wants the newcomers any more. What is proposed by then happens all the same.
+    /// </param>
     /// <returns>Null when the new configuration is committed.</returns>
-    public async Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan patience, Func<RangeConfiguration, Lsn?> enqueue, CancellationToken catchingUp)
+    public async Task<Failure?> ChangeMembershipAsync(
+        ReplicaDescriptor[] voters,
+        TimeSpan patience,
+        Func<RangeConfiguration, Lsn?> enqueue,
+        CancellationToken catchingUp
+    )
     {
         RangeConfiguration old;
         lock (_gate)
@@ -107,8 +136,13 @@ internal sealed partial class ReplicatedLog
                 return Failure.Unknown(ErrorCode.OutcomeUnknown, "the joint configuration is not committed yet");
             var final = old.IsJoint ? old.Voters : voters;
             if (await ProposeAsync(new RangeConfiguration(final, []), patience, enqueue) is { } unfinished)
-                return Failure.Unknown(ErrorCode.OutcomeUnknown, $"the joint configuration is in force, and will be left: {unfinished.Detail}");
-            return final.ToHashSet().SetEquals(voters) ? null : Failure.NotApplied(ErrorCode.Unavailable, "the change that a predecessor began was finished first");
+                return Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    $"the joint configuration is in force, and will be left: {unfinished.Detail}"
+                );
+            return final.ToHashSet().SetEquals(voters)
+                ? null
+                : Failure.NotApplied(ErrorCode.Unavailable, "the change that a predecessor began was finished first");
         }
         finally
         {
@@ -122,46 +156,72 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>Waits as long as the newcomers make progress: the total depends on the size of the state.</summary>
-    private async Task<bool> HaveCaughtUpAsync(ReplicaDescriptor[] newcomers, TimeSpan patience, CancellationToken catchingUp)
+    private async Task<bool> HaveCaughtUpAsync(
+        ReplicaDescriptor[] newcomers,
+        TimeSpan patience,
+        CancellationToken catchingUp
+    )
     {
         UInt128 progress;
         do
         {
             lock (_gate)
                 progress = Progressed();
-            if (await WaitUntilAsync(() => catchingUp.IsCancellationRequested || HaveCaughtUp(), patience) && !catchingUp.IsCancellationRequested)
+            if (
+                await WaitUntilAsync(() => catchingUp.IsCancellationRequested || HaveCaughtUp(), patience)
+                && !catchingUp.IsCancellationRequested
+            )
                 return true;
             lock (_gate)
             {
                 if (_ended is not null || catchingUp.IsCancellationRequested || progress == Progressed())
                     return false;
             }
-        }
-        while (true);
+        } while (true);
 
-        bool HaveCaughtUp() => Array.TrueForAll(newcomers, newcomer => MatchOf(newcomer.Id) >= _sealed.Value || IsWithinOneBatch(newcomer.Id));
+        bool HaveCaughtUp() =>
+            Array.TrueForAll(newcomers, newcomer =>
+                MatchOf(newcomer.Id) >= _sealed.Value || IsWithinOneBatch(newcomer.Id)
+            );
 
-        UInt128 Progressed() => newcomers.Aggregate(UInt128.Zero, (sum, newcomer) =>
-            _peers.GetValueOrDefault(newcomer.Id) is { } peer ? sum + peer.Match.Value + (ulong)peer.SnapshotBlocks : sum);
+        UInt128 Progressed() =>
+            newcomers.Aggregate(UInt128.Zero, (sum, newcomer) =>
+                _peers.GetValueOrDefault(newcomer.Id) is { } peer
+                    ? sum + peer.Match.Value + (ulong)peer.SnapshotBlocks
+                    : sum
+            );
     }
 
-    private async Task<Failure?> ProposeAsync(RangeConfiguration configuration, TimeSpan patience, Func<RangeConfiguration, Lsn?> enqueue)
+    private async Task<Failure?> ProposeAsync(
+        RangeConfiguration configuration,
+        TimeSpan patience,
+        Func<RangeConfiguration, Lsn?> enqueue
+    )
     {
         if (enqueue(configuration) is not { } lsn)
             return Failure.NotApplied(ErrorCode.Unavailable, "the leader takes no records");
         if (!await WaitUntilAsync(() => _observed >= lsn || !Stands(), patience))
             return Failure.Unknown(ErrorCode.OutcomeUnknown, $"the configuration {configuration} is not committed yet");
         lock (_gate)
-            return Stands() ? null : Failure.NotApplied(ErrorCode.Unavailable, $"the configuration {configuration} found no room on the disk");
+            return Stands()
+                ? null
+                : Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"the configuration {configuration} found no room on the disk"
+                );
 
-        // After a full disk other records get the LSNs of refused ones: a committed LSN does not mean that this record is committed.
-        bool Stands() => _ownConfigurations.Exists(own => own.Lsn == lsn && ReferenceEquals(own.Configuration, configuration));
+        // After a full disk other records get the LSNs of refused ones: a committed LSN does not mean that this record
+        // is committed.
+        bool Stands() =>
+            _ownConfigurations.Exists(own => own.Lsn == lsn && ReferenceEquals(own.Configuration, configuration));
     }
 
     private bool IsConfigurationCommitted() => _observed >= _ownConfigurations[^1].Lsn;
 
     private bool IsWithinOneBatch(Guid replica) =>
-        _peers.GetValueOrDefault(replica) is { LastOutcome: AppendOutcome.Accepted } peer && _window.Count > 0 && peer.Match.Next >= _window[_window.Count - 1].First;
+        _peers.GetValueOrDefault(replica) is { LastOutcome: AppendOutcome.Accepted } peer
+        && _window.Count > 0
+        && peer.Match.Next >= _window[_window.Count - 1].First;
 
     /// <summary>A configuration is in force as soon as it is in the log. Under the lock.</summary>
     private void UseConfiguration(Lsn lsn, RangeConfiguration configuration)
@@ -171,7 +231,9 @@ internal sealed partial class ReplicatedLog
         SetPeers();
     }
 
-    /// <summary>Records from an LSN on were refused: the earlier configuration is in force again. Under the lock.</summary>
+    /// <summary>
+    /// Records from an LSN on were refused: the earlier configuration is in force again. Under the lock.
+    /// </summary>
     private void TakeBackConfigurations(Lsn from)
     {
         if (_ownConfigurations.RemoveAll(own => own.Lsn >= from) == 0)
@@ -185,7 +247,11 @@ internal sealed partial class ReplicatedLog
     {
         AddPeers(_configuration.Members);
         AddPeers(_readers);
-        foreach (var gone in _peers.Keys.Where(id => !_configuration.Contains(id) && !_learners.Contains(id) && !IsReader(id)).ToList())
+        foreach (
+            var gone in _peers
+                .Keys.Where(id => !_configuration.Contains(id) && !_learners.Contains(id) && !IsReader(id))
+                .ToList()
+        )
             _peers.Remove(gone);
         RenewLease();
     }

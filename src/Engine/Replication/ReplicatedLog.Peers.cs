@@ -7,7 +7,9 @@ namespace GrainDb.Engine.Replication;
 /// <summary>Sending to the other replicas, and what their answers mean.</summary>
 internal sealed partial class ReplicatedLog
 {
-    /// <summary>A heartbeat goes this much early, so that a leader that is told of time once per interval misses none.</summary>
+    /// <summary>
+    /// A heartbeat goes this much early, so that a leader that is told of time once per interval misses none.
+    /// </summary>
     private const double EarlyHeartbeat = 0.8;
 
     private readonly RecentBatches _window = new();
@@ -46,7 +48,9 @@ internal sealed partial class ReplicatedLog
     }
 
     private bool IsDue(Peer peer, long now) =>
-        (peer.Next <= _sealed && !peer.IsSilent) || peer.SentNumber <= _confirmAfter || _time.GetElapsedTime(peer.SentAt, now) >= _options.HeartbeatInterval * EarlyHeartbeat;
+        (peer.Next <= _sealed && !peer.IsSilent)
+        || peer.SentNumber <= _confirmAfter
+        || _time.GetElapsedTime(peer.SentAt, now) >= _options.HeartbeatInterval * EarlyHeartbeat;
 
     private void MarkSent(Peer peer, long now)
     {
@@ -87,7 +91,9 @@ internal sealed partial class ReplicatedLog
     {
         var only = _window[index];
         var (count, bytes) = (1, only.Records.Length);
-        while (index + count < _window.Count && bytes + _window[index + count].Records.Length <= _options.MaxAppendBytes)
+        while (
+            index + count < _window.Count && bytes + _window[index + count].Records.Length <= _options.MaxAppendBytes
+        )
             bytes += _window[index + count++].Records.Length;
         if (count == 1)
             return (only.Records, only.Last);
@@ -129,12 +135,15 @@ internal sealed partial class ReplicatedLog
             _window.RemoveOldest();
     }
 
-    /// <summary>A region that is cut off must not fill the windows of all ranges: its readers get their records from the log.</summary>
-    private bool NeedsNoOldestBatch(Peer peer) => peer.IsLost || peer.Match >= _window[0].Last || (peer.IsSilent && IsOnlyReader(peer));
+    /// <summary>
+    /// A region that is cut off must not fill the windows of all ranges: its readers get their records from the log.
+    /// </summary>
+    private bool NeedsNoOldestBatch(Peer peer) =>
+        peer.IsLost || peer.Match >= _window[0].Last || (peer.IsSilent && IsOnlyReader(peer));
 
     /// <summary>
-    /// Reads what a peer lacks from the log, on a thread that may block. A peer that lacks more than the log has gets a snapshot first. So does an empty
-    /// newcomer, because a checkpoint is smaller than the log that led to it.
+    /// Reads what a peer lacks from the log, on a thread that may block. A peer that lacks more than the log has gets a
+    /// snapshot first. So does an empty newcomer, because a checkpoint is smaller than the log that led to it.
     /// </summary>
     private void SendFromLog(Peer peer)
     {
@@ -148,7 +157,11 @@ internal sealed partial class ReplicatedLog
                 (next, isNewcomer) = (peer.Next, !_configuration.Contains(peer.Replica.Id));
             var log = _acceptor.Replica.Log;
             var prev = new Lsn(next.Value - 1);
-            if (next < log.FirstLsn || (isNewcomer && prev == Lsn.Zero && log.CheckpointLsn > prev) || !log.TryGetEpoch(prev, out var prevEpoch))
+            if (
+                next < log.FirstLsn
+                || (isNewcomer && prev == Lsn.Zero && log.CheckpointLsn > prev)
+                || !log.TryGetEpoch(prev, out var prevEpoch)
+            )
             {
                 _ = SendSnapshotAsync(peer);
                 return;
@@ -157,7 +170,8 @@ internal sealed partial class ReplicatedLog
             var records = LogWindow.Read(log, next, _options.MaxAppendBytes);
             var (last, _) = LogWindow.EndOf(records, prev);
 
-            // A quorum may need a voter at once. Later records go at full speed too, or a newcomer of a busy range would never catch up.
+            // A quorum may need a voter at once. Later records go at full speed too, or a newcomer of a busy range
+            // would never catch up.
             isCopy = isNewcomer && last.Next < peer.FirstNew;
             lock (_gate)
             {
@@ -173,7 +187,11 @@ internal sealed partial class ReplicatedLog
         catch (Exception exception) when (exception is IOException or LogReplacedException)
         {
             lock (_gate)
-                (peer.InFlight, peer.RetryAt, peer.Detail) = (false, After(_options.RetryPause), $"the log cannot be read for it now: {exception.Message}");
+                (peer.InFlight, peer.RetryAt, peer.Detail) = (
+                    false,
+                    After(_options.RetryPause),
+                    $"the log cannot be read for it now: {exception.Message}"
+                );
             return;
         }
         catch (Exception exception)
@@ -224,8 +242,12 @@ internal sealed partial class ReplicatedLog
                     peer.RetryAt = After(_options.RetryPause);
                     break;
                 case AppendOutcome.Accepted when request.HasForgotten:
-                    // An older version that does not know of its loss: what it has says nothing about promises that it may have lost.
-                    (peer.RetryAt, peer.Detail) = (After(_options.RetryPause), "it lost what it had acknowledged, and does not give its vote up");
+                    // An older version that does not know of its loss: what it has says nothing about promises that it
+                    // may have lost.
+                    (peer.RetryAt, peer.Detail) = (
+                        After(_options.RetryPause),
+                        "it lost what it had acknowledged, and does not give its vote up"
+                    );
                     break;
                 case AppendOutcome.Accepted:
                     (peer.Recovery, peer.RejoinLsn) = (Guid.Empty, Lsn.Zero);
@@ -272,8 +294,9 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>
-    /// Its log ends before records that it acknowledged to this leader, for instance because damage to its last batch looked like the trace of a crash. It does not know.
-    /// Until it says that it recovers, only the remaining copies count.
+    /// Its log ends before records that it acknowledged to this leader, for instance because damage to its last batch
+    /// looked like the trace of a crash. It does not know. Until it says that it recovers, only the remaining copies
+    /// count.
     /// </summary>
     private static void OnForgotten(Peer peer)
     {
@@ -282,8 +305,9 @@ internal sealed partial class ReplicatedLog
     }
 
     /// <summary>
-    /// It lost records that it may have acknowledged. It votes again when it has everything that this leader had when a quorum without it confirmed the epoch after the
-    /// loss: then no other leader can have committed anything with its help.
+    /// It lost records that it may have acknowledged. It votes again when it has everything that this leader had when a
+    /// quorum without it confirmed the epoch after the loss: then no other leader can have committed anything with its
+    /// help.
     /// </summary>
     private void OnRecovering(Peer peer, Guid recovery)
     {

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Readers: peers that get records and snapshots, and are in no configuration. Every quorum is counted over a configuration, so no answer of a reader commits a record,
-/// renews the lease or confirms the epoch. A reader that is named as a new voter is a newcomer that has caught up already.
+/// Readers: peers that get records and snapshots, and are in no configuration. Every quorum is counted over a
+/// configuration, so no answer of a reader commits a record, renews the lease or confirms the epoch. A reader that is
+/// named as a new voter is a newcomer that has caught up already.
 /// </summary>
 internal sealed partial class ReplicatedLog
 {
@@ -31,19 +32,24 @@ internal sealed partial class ReplicatedLog
             return _peers.GetValueOrDefault(reader) switch
             {
                 { IsLost: true } => ReaderState.Lost,
-                { LastOutcome: AppendOutcome.Accepted } peer when peer.Match.Next >= peer.FirstNew => ReaderState.Following,
+                { LastOutcome: AppendOutcome.Accepted } peer when peer.Match.Next >= peer.FirstNew =>
+                    ReaderState.Following,
                 _ => ReaderState.Behind,
             };
         }
     }
 
-    /// <summary>The number of regions in which a voter or a reader has everything up to an LSN. Under the lock.</summary>
-    public int CountRegions(Lsn lsn, Func<string, string?> regionOf) => _configuration.Members.Concat(_readers)
-        .Where(replica => MatchOf(replica.Id) >= lsn.Value)
-        .Select(replica => regionOf(replica.Node))
-        .OfType<string>()
-        .Distinct(StringComparer.Ordinal)
-        .Count();
+    /// <summary>
+    /// The number of regions in which a voter or a reader has everything up to an LSN. Under the lock.
+    /// </summary>
+    public int CountRegions(Lsn lsn, Func<string, string?> regionOf) =>
+        _configuration
+            .Members.Concat(_readers)
+            .Where(replica => MatchOf(replica.Id) >= lsn.Value)
+            .Select(replica => regionOf(replica.Node))
+            .OfType<string>()
+            .Distinct(StringComparer.Ordinal)
+            .Count();
 
     /// <summary>What every voter and every reader has.</summary>
     public List<ReplicaVote> VotesWithReaders(Lsn lsn)
@@ -54,8 +60,10 @@ internal sealed partial class ReplicatedLog
 
     private bool IsReader(Guid replica) => Array.Exists(_readers, reader => reader.Id == replica);
 
-    private bool IsOnlyReader(Peer peer) => _readers.Length > 0 && !_configuration.Contains(peer.Replica.Id) && !_learners.Contains(peer.Replica.Id);
+    private bool IsOnlyReader(Peer peer) =>
+        _readers.Length > 0 && !_configuration.Contains(peer.Replica.Id) && !_learners.Contains(peer.Replica.Id);
 
     /// <summary>For a deliberate error: any reader stands in for a voter that lags.</summary>
-    private ulong MatchWithReaders(Guid voter) => _readers.Select(reader => MatchOf(reader.Id)).Append(MatchOf(voter)).Max();
+    private ulong MatchWithReaders(Guid voter) =>
+        _readers.Select(reader => MatchOf(reader.Id)).Append(MatchOf(voter)).Max();
 }

@@ -26,7 +26,8 @@ internal sealed partial class ReplicatedLog
         catch (Exception exception)
         {
             lock (_gate)
-                peer.Detail = $"no snapshot for it: {exception.Message}"; // it is asked again, and will say again that it needs one
+                // It is asked again, and will say again that it needs one.
+                peer.Detail = $"no snapshot for it: {exception.Message}";
         }
         finally
         {
@@ -47,26 +48,29 @@ internal sealed partial class ReplicatedLog
         var silent = 0;
         var began = _time.GetTimestamp();
         var due = TimeSpan.Zero;
-        for (var index = 0; index < count;)
+        for (var index = 0; index < count; )
         {
             await PaceAsync(began, due);
             if (!IsWanted(peer))
                 return false;
             var block = checkpoint.ReadBlock(index).ToArray();
-            var answer = await _transport.SnapshotAsync(peer.Replica, new SnapshotChunk
-            {
-                Replica = peer.Replica.Id,
-                Epoch = Epoch,
-                Sender = Candidate,
-                Lsn = checkpoint.Lsn,
-                LsnEpoch = checkpoint.Epoch,
-                Timestamp = checkpoint.Timestamp,
-                Meta = checkpoint.Meta,
-                Index = index,
-                Count = count,
-                Crc = Crc32C.Compute(block),
-                Block = block,
-            });
+            var answer = await _transport.SnapshotAsync(
+                peer.Replica,
+                new SnapshotChunk
+                {
+                    Replica = peer.Replica.Id,
+                    Epoch = Epoch,
+                    Sender = Candidate,
+                    Lsn = checkpoint.Lsn,
+                    LsnEpoch = checkpoint.Epoch,
+                    Timestamp = checkpoint.Timestamp,
+                    Meta = checkpoint.Meta,
+                    Index = index,
+                    Count = count,
+                    Crc = Crc32C.Compute(block),
+                    Block = block,
+                }
+            );
             switch (answer?.Outcome)
             {
                 case null when ++silent < MaxSilentBlocks:
@@ -93,14 +97,19 @@ internal sealed partial class ReplicatedLog
         return true;
     }
 
-    /// <summary>False for a peer that was removed. The same replica may be a peer again with its own transfer, and two transfers would undo each other.</summary>
+    /// <summary>
+    /// False for a peer that was removed. The same replica may be a peer again with its own transfer, and two transfers
+    /// would undo each other.
+    /// </summary>
     private bool IsWanted(Peer peer)
     {
         lock (_gate)
             return _ended is null && _peers.GetValueOrDefault(peer.Replica.Id) == peer;
     }
 
-    /// <summary>It answers, so the log keeps what it will need next; and whoever waits for it sees that it gets on.</summary>
+    /// <summary>
+    /// It answers, so the log keeps what it will need next; and whoever waits for it sees that it gets on.
+    /// </summary>
     private void NoteBlock(Peer peer, int bytes)
     {
         lock (_gate)
@@ -111,7 +120,8 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    private TimeSpan TimeToCopy(int bytes) => TimeSpan.FromSeconds(bytes / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
+    private TimeSpan TimeToCopy(int bytes) =>
+        TimeSpan.FromSeconds(bytes / (_options.MaxSnapshotBytesPerSecond * (_options.Pace?.Next() ?? 1)));
 
     /// <summary>Holds the records that a newcomer copies from the log to the rate of snapshots.</summary>
     private async Task PaceCopyAsync(Peer peer, long sentAt, int bytes)

@@ -5,16 +5,18 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// One leader's side of the replicated log: gives records their LSNs, forms batches, sends them to the followers and to the own log in
-/// parallel, and knows what is committed. While a batch is under way, new records form the next one.
+/// One leader's side of the replicated log: gives records their LSNs, forms batches, sends them to the followers and to
+/// the own log in parallel, and knows what is committed. While a batch is under way, new records form the next one.
 /// <para>
-/// States: idle; resting (records wait for more to go with them, see <see cref="BatchRest"/>); busy (one batch is on its way); refusing (a full disk was found,
-/// the owner takes back what was pending); ended (for good: deposed, failed or stopped).
+/// States: idle; resting (records wait for more to go with them, see <see cref="BatchRest"/>); busy (one batch is on
+/// its way); refusing (a full disk was found, the owner takes back what was pending); ended (for good: deposed, failed
+/// or stopped).
 /// </para>
 /// <para>
-/// What holds: committed means durable in the own log and on a majority of the voters, and of this epoch (or before a record of it that is). A
-/// record is sent only after its room on the own disk is certain. No replica gets a second request before the first was answered or given up.
-/// After <c>ended</c> nothing is sent any more; what had been sent has an unknown outcome.
+/// What holds: committed means durable in the own log and on a majority of the voters, and of this epoch (or before a
+/// record of it that is). A record is sent only after its room on the own disk is certain. No replica gets a second
+/// request before the first was answered or given up. After <c>ended</c> nothing is sent any more; what had been sent
+/// has an unknown outcome.
 /// </para>
 /// Peers, readers, leases and membership stand in the other parts of this class.
 /// </summary>
@@ -64,7 +66,8 @@ internal sealed partial class ReplicatedLog
         Candidate candidate,
         Action<Action> schedule,
         TimeProvider time,
-        IReplicatedLogObserver observer)
+        IReplicatedLogObserver observer
+    )
     {
         _acceptor = acceptor;
         _transport = transport;
@@ -75,7 +78,12 @@ internal sealed partial class ReplicatedLog
         _observer = observer;
         _flush = Flush;
         _rest = new BatchRest(_options.LongestBatchRest, time);
-        _restTimer = time.CreateTimer(static log => ((ReplicatedLog)log!).OnRested(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _restTimer = time.CreateTimer(
+            static log => ((ReplicatedLog)log!).OnRested(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         _began = time.GetTimestamp();
         Epoch = epoch;
         Candidate = candidate;
@@ -96,7 +104,9 @@ internal sealed partial class ReplicatedLog
     /// <summary>The first record of this leadership.</summary>
     public Lsn Start => _start;
 
-    /// <summary>The newest committed record; below <see cref="Start"/> until a record of this leadership is committed.</summary>
+    /// <summary>
+    /// The newest committed record; below <see cref="Start"/> until a record of this leadership is committed.
+    /// </summary>
     public Lsn CommitLsn
     {
         get
@@ -122,8 +132,16 @@ internal sealed partial class ReplicatedLog
     /// <param name="payload">Copied.</param>
     /// <param name="configuration">The configuration that the record brings into force at once; null for none.</param>
     /// <param name="lsn">Its position. The observer may learn of it before this call returns.</param>
-    /// <returns>False: a bound is reached, a full disk is being dealt with, or leadership is over. Nothing happened.</returns>
-    public bool TryEnqueue(byte type, Timestamp timestamp, ReadOnlySpan<byte> payload, RangeConfiguration? configuration, out Lsn lsn)
+    /// <returns>
+    /// False: a bound is reached, a full disk is being dealt with, or leadership is over. Nothing happened.
+    /// </returns>
+    public bool TryEnqueue(
+        byte type,
+        Timestamp timestamp,
+        ReadOnlySpan<byte> payload,
+        RangeConfiguration? configuration,
+        out Lsn lsn
+    )
     {
         bool start;
         lock (_gate)
@@ -145,7 +163,10 @@ internal sealed partial class ReplicatedLog
         return true;
     }
 
-    /// <summary>Whether the caller should schedule the flush now. Otherwise the batch under way starts the next one, or one more record does, or the timer. Under the gate.</summary>
+    /// <summary>
+    /// Whether the caller should schedule the flush now. Otherwise the batch under way starts the next one, or one more
+    /// record does, or the timer. Under the gate.
+    /// </summary>
     private bool TryStart()
     {
         if (_busy || _forming.IsEmpty || _ended is not null)
@@ -222,7 +243,8 @@ internal sealed partial class ReplicatedLog
 
         try
         {
-            // Before any other replica has it: so a record that the own disk cannot take is refused, and its outcome is certain.
+            // Before any other replica has it: so a record that the own disk cannot take is refused, and its outcome is
+            // certain.
             _acceptor.EnsureRoom(batch.RecordBytes, isFirst: batch.First == _start && batch.Count == 1);
         }
         catch (DiskFullException exception)
@@ -272,12 +294,14 @@ internal sealed partial class ReplicatedLog
     private (Lsn, RangeConfiguration)[] ConfigurationsOf(WalBatch batch)
     {
         lock (_gate)
-            return _ownConfigurations[^1].Lsn < batch.First ? [] : [.. _ownConfigurations.Where(own => own.Lsn >= batch.First && own.Lsn <= batch.Last)];
+            return _ownConfigurations[^1].Lsn < batch.First
+                ? []
+                : [.. _ownConfigurations.Where(own => own.Lsn >= batch.First && own.Lsn <= batch.Last)];
     }
 
     /// <summary>
-    /// Goes on after the commit position may have moved: tells the owner, starts the next batch, completes waits. One thread at a time tells the owner; others leave the rest
-    /// to it.
+    /// Goes on after the commit position may have moved: tells the owner, starts the next batch, completes waits. One
+    /// thread at a time tells the owner; others leave the rest to it.
     /// </summary>
     private void Progress()
     {
@@ -333,7 +357,9 @@ internal sealed partial class ReplicatedLog
 
     private void AdvanceCommit()
     {
-        var reached = new Lsn(Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : MatchOf));
+        var reached = new Lsn(
+            Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : MatchOf)
+        );
         if (reached > _localDurable)
             reached = _localDurable;
         if (reached >= _start)
@@ -342,9 +368,13 @@ internal sealed partial class ReplicatedLog
             _acceptor.CommitAndApply(_startCommit = reached);
     }
 
-    private ulong MatchOf(Guid replica) => (replica == _acceptor.Id ? _localDurable : _peers.GetValueOrDefault(replica)?.Match ?? Lsn.Zero).Value;
+    private ulong MatchOf(Guid replica) =>
+        (replica == _acceptor.Id ? _localDurable : _peers.GetValueOrDefault(replica)?.Match ?? Lsn.Zero).Value;
 
-    /// <summary>The disk is full, and no pending record was sent. The owner takes back what it derived from them, and service goes on.</summary>
+    /// <summary>
+    /// The disk is full, and no pending record was sent. The owner takes back what it derived from them, and service
+    /// goes on.
+    /// </summary>
     private void RefuseAll(DiskFullException exception)
     {
         Lsn first;

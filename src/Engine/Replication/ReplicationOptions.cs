@@ -6,13 +6,17 @@ public sealed record ReplicationOptions
     /// <summary>The defaults.</summary>
     public static readonly ReplicationOptions Default = new();
 
-    /// <summary>How long a follower lets nobody else lead after it heard its leader. The only time on which safety depends.</summary>
+    /// <summary>
+    /// How long a follower lets nobody else lead after it heard its leader. The only time on which safety depends.
+    /// </summary>
     public TimeSpan LeaseDuration { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How often an idle leader renews its lease. Below a third of <see cref="LeaseDuration"/>.</summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>By how much a leader's lease ends before its followers' grants: covers clocks that run at different speeds.</summary>
+    /// <summary>
+    /// By how much a leader's lease ends before its followers' grants: covers clocks that run at different speeds.
+    /// </summary>
     public TimeSpan DriftMargin { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How old closed timestamps are by the leader's clock.</summary>
@@ -30,28 +34,38 @@ public sealed record ReplicationOptions
     /// <summary>How long a leader that stops waits for records under way.</summary>
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a replica of a range that was split off waits for the replica of the old range on its node before it takes a snapshot from its leader.</summary>
+    /// <summary>
+    /// How long a replica of a range that was split off waits for the replica of the old range on its node before it
+    /// takes a snapshot from its leader.
+    /// </summary>
     public TimeSpan FillPatience { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the log keeps records for a silent follower.</summary>
     public TimeSpan RetainFor { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the own disk may take for one batch before the leader gives its range up. Without its disk it commits nothing, but its heartbeats would keep others from leading.</summary>
+    /// <summary>
+    /// How long the own disk may take for one batch before the leader gives its range up. Without its disk it commits
+    /// nothing, but its heartbeats would keep others from leading.
+    /// </summary>
     public TimeSpan MaxDiskStall { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Bytes of log that a leader keeps for followers that lack them; one that lacks more gets a snapshot. To within a segment. Everything since the older of the two
-    /// checkpoints is kept anyway.
+    /// Bytes of log that a leader keeps for followers that lack them; one that lacks more gets a snapshot. To within a
+    /// segment. Everything since the older of the two checkpoints is kept anyway.
     /// </summary>
     public long MaxRetainedBytes { get; init; } = 1L << 30;
 
     /// <summary>Bytes of snapshots in a second, at most, of one leader for one replica.</summary>
     public long MaxSnapshotBytesPerSecond { get; init; } = 64 << 20;
 
-    /// <summary>Slows snapshots down while clients would feel them; null for the full rate. All leaders of a node share one.</summary>
+    /// <summary>
+    /// Slows snapshots down while clients would feel them; null for the full rate. All leaders of a node share one.
+    /// </summary>
     public TransferPace? Pace { get; init; }
 
-    /// <summary>Longest rest between two batches while records keep coming (<see cref="BatchRest"/>). Zero for none.</summary>
+    /// <summary>
+    /// Longest rest between two batches while records keep coming (<see cref="BatchRest"/>). Zero for none.
+    /// </summary>
     public TimeSpan LongestBatchRest { get; init; } = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Pause before a replica that did not answer, or could not write, is asked again.</summary>

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Receives a snapshot for one replica: the blocks of a leader's checkpoint, in order, each with its CRC. The complete snapshot replaces log and state. An interrupted
-/// transfer continues; another sender or checkpoint starts a new one. A crash before the end leaves log and state as they were.
+/// Receives a snapshot for one replica: the blocks of a leader's checkpoint, in order, each with its CRC. The complete
+/// snapshot replaces log and state. An interrupted transfer continues; another sender or checkpoint starts a new one. A
+/// crash before the end leaves log and state as they were.
 /// <para>Every member is called in the replica's turn (<see cref="ReplicaAcceptor"/>).</para>
 /// </summary>
 internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogApplier applier) : IDisposable
@@ -55,7 +56,8 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     public void Dispose() => _install?.Dispose();
 
     /// <summary>
-    /// Not when the log holds that very position: then records behind it may have been acknowledged, and a late snapshot must not take them away.
+    /// Not when the log holds that very position: then records behind it may have been acknowledged, and a late
+    /// snapshot must not take them away.
     /// </summary>
     private bool IsNeeded(SnapshotChunk chunk) =>
         chunk.Lsn > applier.CommitLsn && (chunk.Lsn > replica.Log.LastLsn || !log.Matches(chunk.Lsn, chunk.LsnEpoch));

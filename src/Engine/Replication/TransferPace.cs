@@ -1,8 +1,9 @@
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// Slows the transfers of ranges down while clients would feel them. It watches how long batches of a node's leaders take to commit. If too many take several
-/// times as long as they did without a transfer, the rate is halved; otherwise it rises again. Thread-safe.
+/// Slows the transfers of ranges down while clients would feel them. It watches how long batches of a node's leaders
+/// take to commit. If too many take several times as long as they did without a transfer, the rate is halved; otherwise
+/// it rises again. Thread-safe.
 /// </summary>
 /// <param name="time">The monotonic clock.</param>
 public sealed class TransferPace(TimeProvider time)
@@ -28,7 +29,9 @@ public sealed class TransferPace(TimeProvider time)
     /// <summary>Timers and threads cause differences below this.</summary>
     private static readonly TimeSpan LeastUsual = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>After so long without a block, a transfer is over. A slow one pauses for longer than <see cref="Window"/>.</summary>
+    /// <summary>
+    /// After so long without a block, a transfer is over. A slow one pauses for longer than <see cref="Window"/>.
+    /// </summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(4);
 
     private readonly Lock _gate = new();
@@ -65,7 +68,10 @@ public sealed class TransferPace(TimeProvider time)
                 (_rate, _windowStart, _batches, _slow) = (1, now, 0, 0);
             else if (time.GetElapsedTime(_windowStart, now) >= Window)
             {
-                _rate = _batches >= Fewest && _slow > TooManySlow * _batches ? Math.Max(_rate / 2, Slowest) : Math.Min(_rate * 1.25, 1);
+                _rate =
+                    _batches >= Fewest && _slow > TooManySlow * _batches
+                        ? Math.Max(_rate / 2, Slowest)
+                        : Math.Min(_rate * 1.25, 1);
                 (_windowStart, _batches, _slow) = (now, 0, 0);
             }
 

@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
-/// <summary>The newest records of a follower's log, kept in memory until they are applied. A cache: other records are read from the log. The owner synchronizes.</summary>
+/// <summary>
+/// The newest records of a follower's log, kept in memory until they are applied. A cache: other records are read from
+/// the log. The owner synchronizes.
+/// </summary>
 internal sealed class UnappliedRecords
 {
     private readonly Queue<Chunk> _chunks = new();
@@ -25,7 +28,10 @@ internal sealed class UnappliedRecords
     /// <summary>Records from an LSN to the end of the log.</summary>
     public IEnumerable<WalRecord> From(Lsn from, WriteAheadLog log) =>
         _chunks.TryPeek(out var oldest) && oldest.First <= from && LastLsn == log.LastLsn
-            ? _chunks.SkipWhile(chunk => chunk.Last < from).SelectMany(chunk => LogWindow.Enumerate(chunk.Records)).SkipWhile(record => record.Lsn < from)
+            ? _chunks
+                .SkipWhile(chunk => chunk.Last < from)
+                .SelectMany(chunk => LogWindow.Enumerate(chunk.Records))
+                .SkipWhile(record => record.Lsn < from)
             : log.ReplayFrom(from);
 
     public void Applied(Lsn lsn)

@@ -4,18 +4,26 @@ using System.Text;
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// The consistent-hash ring of one region. Immutable. Each node has virtual nodes in proportion to its weight. A key belongs to the first distinct nodes
-/// clockwise from its token. The same nodes and weights give the same ring on every machine, in any order.
+/// The consistent-hash ring of one region. Immutable. Each node has virtual nodes in proportion to its weight. A key
+/// belongs to the first distinct nodes clockwise from its token. The same nodes and weights give the same ring on every
+/// machine, in any order.
 /// <para>
-/// The token of a key is the XxHash3-64 of its bytes. The position of a virtual node is the XxHash3-64 of the UTF-8 bytes of <c>"{node}#{i}"</c>, with i from
-/// 0. A token equal to a position belongs to it. If two positions are equal, the node whose name is first in ordinal order wins. See
-/// docs/adr/0004-hash-function.md.
+/// The token of a key is the XxHash3-64 of its bytes. The position of a virtual node is the XxHash3-64 of the UTF-8
+/// bytes of <c>"{node}#{i}"</c>, with i from
+/// 0. A token equal to a position belongs to it. If two positions are equal, the node whose name is first in ordinal
+///    order wins. See docs/adr/0004-hash-function.md.
 /// </para>
-/// <para> Source: Karger et al., "Consistent Hashing and Random Trees" (1997). The walk to distinct nodes is the preference list of Dynamo (2007). </para>
+/// <para>
+/// Source: Karger et al., "Consistent Hashing and Random Trees" (1997). The walk to distinct nodes is the preference
+/// list of Dynamo (2007).
+/// </para>
 /// </summary>
 public sealed class HashRing
 {
-    /// <summary>Virtual nodes of a node with weight 1. A node's share deviates from its weight by about 1/√n, here 2 %. ADR 0004 has the measurements.</summary>
+    /// <summary>
+    /// Virtual nodes of a node with weight 1. A node's share deviates from its weight by about 1/√n, here 2 %. ADR 0004
+    /// has the measurements.
+    /// </summary>
     public const int DefaultVirtualNodesPerUnit = 2048;
 
     /// <summary>The most nodes of a ring.</summary>
@@ -35,15 +43,15 @@ public sealed class HashRing
     /// <summary>Creates a ring with <see cref="DefaultVirtualNodesPerUnit"/>.</summary>
     /// <inheritdoc cref="HashRing(long, IEnumerable{RingNode}, int)"/>
     public HashRing(long version, IEnumerable<RingNode> nodes)
-        : this(version, nodes, DefaultVirtualNodesPerUnit)
-    {
-    }
+        : this(version, nodes, DefaultVirtualNodesPerUnit) { }
 
     /// <summary>Creates a ring, in O(v log v) for v virtual nodes.</summary>
     /// <param name="version">Grows with every change of the region's ring.</param>
     /// <param name="nodes">The nodes, in any order. May be empty.</param>
     /// <param name="virtualNodesPerUnit">Virtual nodes for weight 1. Every node gets at least one.</param>
-    /// <exception cref="InvalidRingException">A name is empty or used twice, a weight is not finite and above zero, or there are too many nodes.</exception>
+    /// <exception cref="InvalidRingException">
+    /// A name is empty or used twice, a weight is not finite and above zero, or there are too many nodes.
+    /// </exception>
     public HashRing(long version, IEnumerable<RingNode> nodes, int virtualNodesPerUnit)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -110,15 +118,22 @@ public sealed class HashRing
     /// <exception cref="InvalidRingException">The node is not on the ring.</exception>
     public double ExpectedShare(string name) => _nodes[IndexOf(name)].Weight / TotalWeight;
 
-    /// <summary>Returns the first node clockwise from <paramref name="token"/>; null if the ring is empty. Does not allocate.</summary>
-    public string? GetPrimary(ulong token) => _nodes.Length == 0 ? null : _nodes[Positions.Owner(Positions.Find(token))].Name;
+    /// <summary>
+    /// Returns the first node clockwise from <paramref name="token"/>; null if the ring is empty. Does not allocate.
+    /// </summary>
+    public string? GetPrimary(ulong token) =>
+        _nodes.Length == 0 ? null : _nodes[Positions.Owner(Positions.Find(token))].Name;
 
     /// <summary>Returns the first <paramref name="n"/> distinct nodes clockwise from the key's token.</summary>
     /// <inheritdoc cref="GetNodes(ulong, int)"/>
     public string[] GetNodes(ReadOnlySpan<byte> key, int n) => GetNodes(Token(key), n);
 
-    /// <summary>Returns the first <paramref name="n"/> distinct nodes clockwise from <paramref name="token"/>.</summary>
-    /// <returns>Their names, with the primary first. Fewer than <paramref name="n"/> if the ring has fewer nodes.</returns>
+    /// <summary>
+    /// Returns the first <paramref name="n"/> distinct nodes clockwise from <paramref name="token"/>.
+    /// </summary>
+    /// <returns>
+    /// Their names, with the primary first. Fewer than <paramref name="n"/> if the ring has fewer nodes.
+    /// </returns>
     /// <exception cref="ArgumentOutOfRangeException"><paramref name="n"/> is below 1.</exception>
     public string[] GetNodes(ulong token, int n)
     {
@@ -134,10 +149,12 @@ public sealed class HashRing
     }
 
     /// <summary>
-    /// Fills <paramref name="destination"/> with the indexes of the first distinct nodes clockwise from <paramref name="token"/>, with the primary first. Does
-    /// not allocate.
+    /// Fills <paramref name="destination"/> with the indexes of the first distinct nodes clockwise from
+    /// <paramref name="token"/>, with the primary first. Does not allocate.
     /// </summary>
-    /// <returns>The number of nodes found: the length of <paramref name="destination"/>, or fewer if the ring has fewer nodes.</returns>
+    /// <returns>
+    /// The number of nodes found: the length of <paramref name="destination"/>, or fewer if the ring has fewer nodes.
+    /// </returns>
     /// <exception cref="ArgumentException"><paramref name="destination"/> is empty.</exception>
     public int GetNodes(ulong token, Span<int> destination)
     {
@@ -146,12 +163,14 @@ public sealed class HashRing
         return _nodes.Length == 0 ? 0 : Walk(Positions.Find(token), destination);
     }
 
-    /// <summary>Finds the distinct nodes clockwise from a position. It ends because every node has a virtual node.</summary>
+    /// <summary>
+    /// Finds the distinct nodes clockwise from a position. It ends because every node has a virtual node.
+    /// </summary>
     internal int Walk(int position, Span<int> destination)
     {
         destination[0] = Positions.Owner(position);
         var wanted = Math.Min(destination.Length, _nodes.Length);
-        for (var found = 1; found < wanted;)
+        for (var found = 1; found < wanted; )
         {
             position = Positions.Following(position);
             var node = Positions.Owner(position);
@@ -177,7 +196,9 @@ public sealed class HashRing
             if (i > 0 && string.Equals(name, nodes[i - 1].Name, StringComparison.Ordinal))
                 throw new InvalidRingException($"Node '{name}' is named twice.");
             if (!double.IsFinite(weight) || weight <= 0)
-                throw new InvalidRingException($"The weight of node '{name}' is {weight}; it must be finite and above 0.");
+                throw new InvalidRingException(
+                    $"The weight of node '{name}' is {weight}; it must be finite and above 0."
+                );
         }
     }
 
@@ -190,7 +211,9 @@ public sealed class HashRing
             var count = Math.Max(1, Math.Round(perUnit * nodes[i].Weight, MidpointRounding.AwayFromZero));
             total += count;
             if (total > MaxVirtualNodes)
-                throw new InvalidRingException($"The weights need more than {MaxVirtualNodes} virtual nodes; use smaller weights.");
+                throw new InvalidRingException(
+                    $"The weights need more than {MaxVirtualNodes} virtual nodes; use smaller weights."
+                );
             counts[i] = (int)count;
         }
 
@@ -221,5 +244,7 @@ public sealed class HashRing
     }
 
     private int IndexOf(string name) =>
-        TryGetIndex(name, out var index) ? index : throw new InvalidRingException($"There is no node '{name}' on the ring.");
+        TryGetIndex(name, out var index)
+            ? index
+            : throw new InvalidRingException($"There is no node '{name}' on the ring.");
 }

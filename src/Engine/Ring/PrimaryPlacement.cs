@@ -1,9 +1,10 @@
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// Chooses the primary of each range, so that every node leads exactly its quota. A range keeps its primary while that node is within its quota. If a node has
-/// too many ranges, it gives up those that have it latest in their ring walk. Ranges without a primary then choose in the order of their ring walks among nodes
-/// below their quotas. Nodes that already hold the range come first, because that moves no data.
+/// Chooses the primary of each range, so that every node leads exactly its quota. A range keeps its primary while that
+/// node is within its quota. If a node has too many ranges, it gives up those that have it latest in their ring walk.
+/// Ranges without a primary then choose in the order of their ring walks among nodes below their quotas. Nodes that
+/// already hold the range come first, because that moves no data.
 /// </summary>
 internal static class PrimaryPlacement
 {
@@ -31,7 +32,8 @@ internal static class PrimaryPlacement
 
     private static void Release(RangePreferences ranges, int[] primaries, int[] leads, int[] quotas)
     {
-        var worstFirst = Enumerable.Range(0, primaries.Length)
+        var worstFirst = Enumerable
+            .Range(0, primaries.Length)
             .Where(range => primaries[range] >= 0 && leads[primaries[range]] > quotas[primaries[range]])
             .OrderByDescending(range => ranges.Rank(range, primaries[range]))
             .ThenBy(range => range)
@@ -46,7 +48,10 @@ internal static class PrimaryPlacement
         }
     }
 
-    /// <summary>Assigns rank by rank, and not range by range, so that a range does not lose its first preference to the third preference of another one.</summary>
+    /// <summary>
+    /// Assigns rank by rank, and not range by range, so that a range does not lose its first preference to the third
+    /// preference of another one.
+    /// </summary>
     private static void GiveOut(RangePreferences ranges, int[] primaries, int[] leads, int[] quotas, bool holdersOnly)
     {
         var open = Enumerable.Range(0, primaries.Length).Where(range => primaries[range] < 0).ToArray();

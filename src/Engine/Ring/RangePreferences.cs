@@ -1,8 +1,8 @@
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// The preferences and present holders of each range, as node indexes. A range prefers nodes in the order of the ring walk from its token. Ranges are numbered
-/// in the given order.
+/// The preferences and present holders of each range, as node indexes. A range prefers nodes in the order of the ring
+/// walk from its token. Ranges are numbered in the given order.
 /// </summary>
 internal sealed class RangePreferences
 {
@@ -31,7 +31,12 @@ internal sealed class RangePreferences
 
             var replicas = ranges[range].Replicas;
             _leaders[range] = replicas.Count > 0 && ring.TryGetIndex(replicas[0], out var leader) ? leader : -1;
-            _holders[range] = [.. replicas.Select(name => ring.TryGetIndex(name, out var index) ? index : -1).Where(index => index >= 0)];
+            _holders[range] =
+            [
+                .. replicas
+                    .Select(name => ring.TryGetIndex(name, out var index) ? index : -1)
+                    .Where(index => index >= 0),
+            ];
         }
     }
 

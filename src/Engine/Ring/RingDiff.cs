@@ -3,17 +3,23 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// Compares two rings. The fractions are exact, not sampled. The positions of both rings divide the tokens into arcs within which neither ring's result
-/// changes, so one pass over the merged positions covers every token. Takes O(v · n) for the virtual nodes v of both rings.
+/// Compares two rings. The fractions are exact, not sampled. The positions of both rings divide the tokens into arcs
+/// within which neither ring's result changes, so one pass over the merged positions covers every token. Takes O(v · n)
+/// for the virtual nodes v of both rings.
 /// </summary>
 public static class RingDiff
 {
-    /// <summary>Returns which fraction of all tokens gets another primary or replica set, and between which nodes primaries move.</summary>
+    /// <summary>
+    /// Returns which fraction of all tokens gets another primary or replica set, and between which nodes primaries
+    /// move.
+    /// </summary>
     /// <param name="before">The present ring.</param>
     /// <param name="after">The planned ring. Nodes with the same name are the same node.</param>
     /// <param name="n">Distinct nodes per key, at least 1.</param>
-    /// <returns>Fractions of all tokens. The order within a replica set does not matter. A flow needs a node on both sides, so there are none if one ring is
-    /// empty.</returns>
+    /// <returns>
+    /// Fractions of all tokens. The order within a replica set does not matter. A flow needs a node on both sides, so
+    /// there are none if one ring is empty.
+    /// </returns>
     public static RingPlanFractions Compare(HashRing before, HashRing after, int n)
     {
         ArgumentNullException.ThrowIfNull(before);
@@ -29,13 +35,17 @@ public static class RingDiff
     }
 
     /// <summary>
-    /// Returns the replicas that <see cref="RangePlacement"/> would move if the ring became <paramref name="after"/>. A new leader within the same replica set
-    /// moves no data and is not listed.
+    /// Returns the replicas that <see cref="RangePlacement"/> would move if the ring became <paramref name="after"/>. A
+    /// new leader within the same replica set moves no data and is not listed.
     /// </summary>
     /// <param name="ranges">The ranges of one keyspace.</param>
     /// <param name="after">The planned ring.</param>
     /// <param name="replicationFactor">The keyspace's replication factor, at least 1.</param>
-    public static IReadOnlyList<PlannedMove> Moves(IReadOnlyList<RingRange> ranges, HashRing after, int replicationFactor)
+    public static IReadOnlyList<PlannedMove> Moves(
+        IReadOnlyList<RingRange> ranges,
+        HashRing after,
+        int replicationFactor
+    )
     {
         var wanted = RangePlacement.Assign(after, ranges, replicationFactor);
         var moves = new List<PlannedMove>();
@@ -45,7 +55,15 @@ public static class RingDiff
             var given = range.Replicas.Except(wanted[i].Replicas, StringComparer.Ordinal).ToArray();
             var taken = wanted[i].Replicas.Except(range.Replicas, StringComparer.Ordinal).ToArray();
             for (var k = 0; k < Math.Max(given.Length, taken.Length); k++)
-                moves.Add(new(range.Id.Value, given.ElementAtOrDefault(k), taken.ElementAtOrDefault(k), range.Keys, range.Bytes));
+                moves.Add(
+                    new(
+                        range.Id.Value,
+                        given.ElementAtOrDefault(k),
+                        taken.ElementAtOrDefault(k),
+                        range.Keys,
+                        range.Bytes
+                    )
+                );
         }
 
         return moves;
@@ -79,7 +97,11 @@ public static class RingDiff
         }
 
         var sorted = flows
-            .Select(flow => new RingFlow(before.Nodes[flow.Key.From].Name, after.Nodes[flow.Key.To].Name, HashRing.Fraction(flow.Value)))
+            .Select(flow => new RingFlow(
+                before.Nodes[flow.Key.From].Name,
+                after.Nodes[flow.Key.To].Name,
+                HashRing.Fraction(flow.Value)
+            ))
             .OrderByDescending(flow => flow.Fraction)
             .ThenBy(flow => flow.From, StringComparer.Ordinal)
             .ThenBy(flow => flow.To, StringComparer.Ordinal);
@@ -99,17 +121,24 @@ public static class RingDiff
         return true;
     }
 
-    /// <summary>Returns the arcs between neighbouring positions of both rings, each with its owning position in either ring. They add up to all tokens.</summary>
+    /// <summary>
+    /// Returns the arcs between neighbouring positions of both rings, each with its owning position in either ring.
+    /// They add up to all tokens.
+    /// </summary>
     private static IEnumerable<(UInt128 Arc, int Old, int New)> MergedArcs(RingPositions before, RingPositions after)
     {
-        // The first arc extends from the highest position over zero to the lowest. If both rings share a single position, it is the whole ring.
+        // The first arc extends from the highest position over zero to the lowest. If both rings share a single
+        // position, it is the whole ring.
         var highest = Math.Max(before[before.Count - 1], after[after.Count - 1]);
         var lowest = Math.Min(before[0], after[0]);
         var whole = lowest == highest;
         var last = highest;
-        for (int i = 0, j = 0; i < before.Count || j < after.Count;)
+        for (int i = 0, j = 0; i < before.Count || j < after.Count; )
         {
-            var end = Math.Min(i < before.Count ? before[i] : ulong.MaxValue, j < after.Count ? after[j] : ulong.MaxValue);
+            var end = Math.Min(
+                i < before.Count ? before[i] : ulong.MaxValue,
+                j < after.Count ? after[j] : ulong.MaxValue
+            );
             var arc = whole ? HashRing.TokenCount : unchecked(end - last);
             yield return (arc, i < before.Count ? i : 0, j < after.Count ? j : 0);
             last = end;

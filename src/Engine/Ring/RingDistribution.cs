@@ -14,8 +14,13 @@ public static class RingDistribution
     }
 
     /// <summary>Counts the tokens for each node.</summary>
-    /// <returns>One entry for each node. <c>Deviation</c> compares the primaries with the expected number; it is 0 if none are expected.</returns>
-    /// <exception cref="ArgumentOutOfRangeException"><paramref name="n"/>, the distinct nodes per key, is below 1.</exception>
+    /// <returns>
+    /// One entry for each node. <c>Deviation</c> compares the primaries with the expected number; it is 0 if none are
+    /// expected.
+    /// </returns>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// <paramref name="n"/>, the distinct nodes per key, is below 1.
+    /// </exception>
     public static RingDistributionView Distribution(this HashRing ring, IEnumerable<ulong> sampleTokens, int n)
     {
         ArgumentNullException.ThrowIfNull(ring);
@@ -35,12 +40,19 @@ public static class RingDistribution
                 primaries[holders[0]]++;
         }
 
-        var nodes = ring.Nodes.Select((node, i) =>
-        {
-            var expected = keys * ring.ExpectedShare(node.Name);
-            return new NodeDistributionView(
-                node.Name, primaries[i], replicas[i], expected, expected == 0 ? 0 : (primaries[i] - expected) / expected);
-        });
+        var nodes = ring.Nodes.Select(
+            (node, i) =>
+            {
+                var expected = keys * ring.ExpectedShare(node.Name);
+                return new NodeDistributionView(
+                    node.Name,
+                    primaries[i],
+                    replicas[i],
+                    expected,
+                    expected == 0 ? 0 : (primaries[i] - expected) / expected
+                );
+            }
+        );
         return new(keys, n, [.. nodes]);
     }
 }

@@ -1,9 +1,11 @@
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// The virtual nodes of a ring as flat arrays, sorted by position and, if two are equal, by node. Position <c>i</c> owns the tokens after position <c>i − 1</c>
-/// up to and including its own. The first one also owns the tokens after the last. A lookup needs no search: a table, indexed by the top bits of a token, has
-/// the first position with that prefix or a higher one. It has at least as many slots as there are positions, so a lookup compares only one or two of them.
+/// The virtual nodes of a ring as flat arrays, sorted by position and, if two are equal, by node. Position <c>i</c>
+/// owns the tokens after position <c>i − 1</c> up to and including its own. The first one also owns the tokens after
+/// the last. A lookup needs no search: a table, indexed by the top bits of a token, has the first position with that
+/// prefix or a higher one. It has at least as many slots as there are positions, so a lookup compares only one or two
+/// of them.
 /// </summary>
 internal sealed class RingPositions
 {
@@ -14,12 +16,14 @@ internal sealed class RingPositions
 
     /// <summary>Takes ownership of both arrays and sorts them.</summary>
     /// <param name="positions">The positions of the virtual nodes.</param>
-    /// <param name="owners">The node index of each virtual node. Nodes are numbered in the order of their names.</param>
+    /// <param name="owners">
+    /// The node index of each virtual node. Nodes are numbered in the order of their names.
+    /// </param>
     public RingPositions(ulong[] positions, ushort[] owners)
     {
         // The sort is not stable, so equal positions are ordered below, for the same result on every platform.
         Array.Sort(positions, owners);
-        for (var start = 0; start < positions.Length;)
+        for (var start = 0; start < positions.Length; )
         {
             var end = start + 1;
             while (end < positions.Length && positions[end] == positions[start])
@@ -55,7 +59,9 @@ internal sealed class RingPositions
     /// <summary>The next position clockwise.</summary>
     public int Following(int index) => index + 1 == _positions.Length ? 0 : index + 1;
 
-    /// <summary>Finds the first position at or clockwise after <paramref name="token"/>. There must be at least one position.</summary>
+    /// <summary>
+    /// Finds the first position at or clockwise after <paramref name="token"/>. There must be at least one position.
+    /// </summary>
     public int Find(ulong token)
     {
         var positions = _positions;

@@ -1,14 +1,17 @@
 namespace GrainDb.Engine.Ring;
 
 /// <summary>
-/// Divides seats among nodes by weight. Every node gets its exact share, rounded down or up. The seats left after rounding down go first to nodes that would
-/// otherwise lose one, then to nodes that the ring prefers for more ranges than they got, and then by the largest remainder (Hamilton's method). The ring's
-/// preference comes before the remainder because many keyspaces have few ranges. By the remainder alone, every keyspace with a single range would go to the
-/// heaviest node.
+/// Divides seats among nodes by weight. Every node gets its exact share, rounded down or up. The seats left after
+/// rounding down go first to nodes that would otherwise lose one, then to nodes that the ring prefers for more ranges
+/// than they got, and then by the largest remainder (Hamilton's method). The ring's preference comes before the
+/// remainder because many keyspaces have few ranges. By the remainder alone, every keyspace with a single range would
+/// go to the heaviest node.
 /// </summary>
 internal static class WeightQuotas
 {
-    /// <summary>A share this close to a whole number counts as that number, because weights like 0.1 are not exact in binary.</summary>
+    /// <summary>
+    /// A share this close to a whole number counts as that number, because weights like 0.1 are not exact in binary.
+    /// </summary>
     private const double WholeTolerance = 1e-9;
 
     /// <summary>Returns the number of seats for each node.</summary>
@@ -22,7 +25,8 @@ internal static class WeightQuotas
         var totalWeight = nodes.Sum(static node => node.Weight);
         var exact = nodes.Select(node => Whole(seats * (node.Weight / totalWeight))).ToArray();
         var quotas = Array.ConvertAll(exact, static share => (int)share);
-        var roundedUp = Enumerable.Range(0, quotas.Length)
+        var roundedUp = Enumerable
+            .Range(0, quotas.Length)
             .Where(i => exact[i] > quotas[i])
             .OrderByDescending(i => held[i] > quotas[i])
             .ThenByDescending(i => preferred[i] - quotas[i])

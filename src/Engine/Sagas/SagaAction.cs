@@ -7,7 +7,9 @@ public abstract record SagaAction
     /// <param name="Row">The row.</param>
     public sealed record Append(SagaEvent Row) : SagaAction;
 
-    /// <summary>Call the service of a step. The step's schedule is durable. The same call may have been made before.</summary>
+    /// <summary>
+    /// Call the service of a step. The step's schedule is durable. The same call may have been made before.
+    /// </summary>
     /// <param name="Step">The step.</param>
     /// <param name="IsUndo">Whether to call the compensation.</param>
     /// <param name="Attempt">The number of the attempt, from 1.</param>
@@ -33,7 +35,9 @@ public enum SagaCallStatus
     /// <summary>The outcome is unknown.</summary>
     Unknown,
 
-    /// <summary>The call can never succeed as it is, for example because the service, the action or the input is wrong.</summary>
+    /// <summary>
+    /// The call can never succeed as it is, for example because the service, the action or the input is wrong.
+    /// </summary>
     Bug,
 }
 
@@ -43,6 +47,8 @@ public enum SagaCallStatus
 /// <param name="Reason">Why the call did not complete; otherwise empty.</param>
 public sealed record SagaCallResult(SagaCallStatus Status, System.Text.Json.JsonElement Output, string Reason)
 {
-    /// <summary>With <see cref="SagaCallStatus.Unknown"/>: the service still processes an earlier call with the same key.</summary>
+    /// <summary>
+    /// With <see cref="SagaCallStatus.Unknown"/>: the service still processes an earlier call with the same key.
+    /// </summary>
     public bool IsInProgress { get; init; }
 }

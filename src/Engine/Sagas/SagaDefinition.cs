@@ -3,21 +3,30 @@ using System.Buffers;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// A business process as data: steps, each with a compensation. It never changes under its name and version, and a saga stays on the version with which it
-/// began. Source: Garcia-Molina and Salem, "Sagas" (1987). The kinds of steps are those of Zhang et al., "Ensuring Relaxed Atomicity for Flexible Transactions"
-/// (1994).
+/// A business process as data: steps, each with a compensation. It never changes under its name and version, and a saga
+/// stays on the version with which it began. Source: Garcia-Molina and Salem, "Sagas" (1987). The kinds of steps are
+/// those of Zhang et al., "Ensuring Relaxed Atomicity for Flexible Transactions" (1994).
 /// </summary>
 /// <param name="Name">Name of the process.</param>
 /// <param name="Version">The version, from 1.</param>
 /// <param name="Steps">The steps in order.</param>
-/// <param name="Deadline">How long a saga may take; null for no limit. After this time it is compensated if it is still before the pivot, and otherwise raises
-/// an alarm.</param>
+/// <param name="Deadline">
+/// How long a saga may take; null for no limit. After this time it is compensated if it is still before the pivot, and
+/// otherwise raises an alarm.
+/// </param>
 public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<SagaStep> Steps, TimeSpan? Deadline)
 {
-    private static readonly SearchValues<char> NameCharacters = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    private static readonly SearchValues<char> NameCharacters = SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+    );
 
     /// <summary>The index of the pivot; -1 if there is none.</summary>
-    public int Pivot { get; } = Steps.Select((step, index) => (step, index)).Where(at => at.step.Kind == SagaStepKind.Pivot).Select(at => at.index).FirstOrDefault(-1);
+    public int Pivot { get; } =
+        Steps
+            .Select((step, index) => (step, index))
+            .Where(at => at.step.Kind == SagaStepKind.Pivot)
+            .Select(at => at.index)
+            .FirstOrDefault(-1);
 
     /// <summary>Returns everything that is wrong with the definition, for its author. Empty if it is valid.</summary>
     public IReadOnlyList<string> FindProblems()
@@ -30,7 +39,9 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
             problems.Add($"deadline is {deadline}; it must be positive and at most {SagaLimits.MaxDeadline}");
         if (Steps.Count is 0 or > SagaLimits.MaxSteps)
             problems.Add($"there are {Steps.Count} steps; use 1 to {SagaLimits.MaxSteps}");
-        foreach (var twice in Steps.GroupBy(step => step.Name, StringComparer.Ordinal).Where(group => group.Count() > 1))
+        foreach (
+            var twice in Steps.GroupBy(step => step.Name, StringComparer.Ordinal).Where(group => group.Count() > 1)
+        )
             problems.Add($"two steps are called '{twice.Key}'");
         for (var i = 0; i < Steps.Count; i++)
             CheckStep(i, problems);
@@ -42,8 +53,8 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
         text is { Length: > 0 } && text.Length <= maxLength && !text.AsSpan().ContainsAnyExcept(NameCharacters);
 
     /// <summary>
-    /// Whether a URL path can contain the name. Clients and servers remove <c>.</c> and <c>..</c> from paths (RFC 3986, section 5.2.4). New names must be
-    /// reachable. Names that earlier versions have stored continue to work.
+    /// Whether a URL path can contain the name. Clients and servers remove <c>.</c> and <c>..</c> from paths (RFC 3986,
+    /// section 5.2.4). New names must be reachable. Names that earlier versions have stored continue to work.
     /// </summary>
     public static bool IsReachable(string name) => name is not ("." or "..");
 
@@ -57,10 +68,17 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
             named.Add(($"step '{step.Name}': waitFor", step.WaitFor));
         }
 
-        return [.. named.Where(each => each.Name is not null && !IsReachable(each.Name)).Select(each => $"{each.What} is '{each.Name}', which no URL path can contain")];
+        return
+        [
+            .. named
+                .Where(each => each.Name is not null && !IsReachable(each.Name))
+                .Select(each => $"{each.What} is '{each.Name}', which no URL path can contain"),
+        ];
     }
 
-    /// <summary>Returns the first and last position of the steps that run in parallel with the one at <paramref name="index"/>.</summary>
+    /// <summary>
+    /// Returns the first and last position of the steps that run in parallel with the one at <paramref name="index"/>.
+    /// </summary>
     internal (int First, int Last) GroupOf(int index)
     {
         if (Steps[index].Group is not { } group)
@@ -87,31 +105,53 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
         if (step.WaitFor is not null)
             CheckName(step.WaitFor, $"{where}: waitFor", problems);
         if (step.Timeout < SagaLimits.MinTimeout || step.Timeout > SagaLimits.MaxTimeout)
-            problems.Add($"{where}: timeout is {step.Timeout}; it must be {SagaLimits.MinTimeout} to {SagaLimits.MaxTimeout}");
+            problems.Add(
+                $"{where}: timeout is {step.Timeout}; it must be {SagaLimits.MinTimeout} to {SagaLimits.MaxTimeout}"
+            );
         CheckRetry(step.Retry, where, problems);
         if (step.Kind == SagaStepKind.Compensatable && step.Compensation is null)
             problems.Add($"{where} has no compensation; name one, or change its kind");
         if (step.Kind == SagaStepKind.Retriable && step.Compensation is not null)
             problems.Add($"{where} is retriable, so its compensation would never be used; remove it");
         if (index > 0 && step.Kind < Steps[index - 1].Kind)
-            problems.Add($"{where} is {SagaJson.NameOf(step.Kind)} but follows a {SagaJson.NameOf(Steps[index - 1].Kind)} one: compensatable steps come "
-                + "first, then at most one pivot, then retriable ones");
+            problems.Add(
+                $"{where} is {SagaJson.NameOf(step.Kind)} but follows a {SagaJson.NameOf(Steps[index - 1].Kind)} one: "
+                    + "compensatable steps come first, then at most one pivot, then retriable ones"
+            );
         if (step.Kind == SagaStepKind.Pivot && index != Pivot)
             problems.Add($"{where} is a second pivot");
         if (step.Kind == SagaStepKind.Pivot && GroupOf(index) != (index, index))
             problems.Add($"{where} is the pivot and cannot share a group");
-        if (step.Group is { } group && Enumerable.Range(0, GroupOf(index).First).Any(earlier => Steps[earlier].Group == group))
+        if (
+            step.Group is { } group
+            && Enumerable.Range(0, GroupOf(index).First).Any(earlier => Steps[earlier].Group == group)
+        )
             problems.Add($"{where}: the steps of group '{group}' must be neighbours");
-        foreach (var problem in SagaTemplate.FindProblems(step.Input, Steps.Take(GroupOf(index).First).Select(before => before.Name)))
+        foreach (
+            var problem in SagaTemplate.FindProblems(
+                step.Input,
+                Steps.Take(GroupOf(index).First).Select(before => before.Name)
+            )
+        )
             problems.Add($"{where}: input: {problem}");
     }
 
     private static void CheckRetry(SagaRetry retry, string where, List<string> problems)
     {
-        if (retry.ForwardAttempts is < 1 or > SagaLimits.MaxAttempts || retry.BackwardAttempts is < 1 or > SagaLimits.MaxAttempts)
+        if (
+            retry.ForwardAttempts is < 1 or > SagaLimits.MaxAttempts
+            || retry.BackwardAttempts is < 1 or > SagaLimits.MaxAttempts
+        )
             problems.Add($"{where}: attempts must be 1 to {SagaLimits.MaxAttempts}");
-        if (retry.FirstPause < TimeSpan.Zero || retry.LongestPause < retry.FirstPause || retry.LongestPause > SagaLimits.MaxTimeout)
-            problems.Add($"{where}: pauses go from {retry.FirstPause} to {retry.LongestPause}; they must not decrease, and be at most {SagaLimits.MaxTimeout}");
+        if (
+            retry.FirstPause < TimeSpan.Zero
+            || retry.LongestPause < retry.FirstPause
+            || retry.LongestPause > SagaLimits.MaxTimeout
+        )
+            problems.Add(
+                $"{where}: pauses go from {retry.FirstPause} to {retry.LongestPause}; "
+                    + $"they must not decrease, and be at most {SagaLimits.MaxTimeout}"
+            );
         if (!double.IsFinite(retry.Factor) || retry.Factor is < 1 or > 10)
             problems.Add($"{where}: the factor of the pauses is {retry.Factor}; it must be 1 to 10");
     }

@@ -8,8 +8,8 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// Reads and writes definitions as JSON. Authors may leave out members that have defaults. The stored, canonical form has all of them. Unknown members are
-/// refused, because ignoring them would lose what the author meant.
+/// Reads and writes definitions as JSON. Authors may leave out members that have defaults. The stored, canonical form
+/// has all of them. Unknown members are refused, because ignoring them would lose what the author meant.
 /// </summary>
 public static class SagaDefinitionJson
 {
@@ -24,7 +24,8 @@ public static class SagaDefinitionJson
         ArgumentNullException.ThrowIfNull(definition);
         return JsonSerializer.SerializeToUtf8Bytes(
             new Document { Deadline = definition.Deadline, Steps = [.. definition.Steps.Select(ToDocument)] },
-            Options);
+            Options
+        );
     }
 
     /// <summary>Returns the SHA-256 of the canonical form, in hex.</summary>
@@ -36,7 +37,12 @@ public static class SagaDefinitionJson
     /// <param name="json">The author's JSON, or the canonical form.</param>
     /// <param name="problems">Everything that is wrong with the definition; empty if it is valid.</param>
     /// <returns>Null if the definition is invalid.</returns>
-    public static SagaDefinition? Read(string name, int version, ReadOnlySpan<byte> json, out IReadOnlyList<string> problems)
+    public static SagaDefinition? Read(
+        string name,
+        int version,
+        ReadOnlySpan<byte> json,
+        out IReadOnlyList<string> problems
+    )
     {
         if (!Utf8.IsValid(json))
         {
@@ -47,13 +53,21 @@ public static class SagaDefinitionJson
         try
         {
             var document = JsonSerializer.Deserialize<Document>(json, Options);
-            var definition = new SagaDefinition(name, version, [.. (document?.Steps ?? []).Select(ToStep)], document?.Deadline);
+            var definition = new SagaDefinition(
+                name,
+                version,
+                [.. (document?.Steps ?? []).Select(ToStep)],
+                document?.Deadline
+            );
             problems = definition.FindProblems();
             return problems.Count == 0 ? definition : null;
         }
         catch (JsonException exception)
         {
-            problems = [$"at {exception.Path ?? "$"}: {JsonProblem.Describe(exception, Options.GetTypeInfo(typeof(Document)))}"];
+            problems =
+            [
+                $"at {exception.Path ?? "$"}: {JsonProblem.Describe(exception, Options.GetTypeInfo(typeof(Document)))}",
+            ];
             return null;
         }
         catch (InvalidOperationException)
@@ -63,26 +77,27 @@ public static class SagaDefinitionJson
         }
     }
 
-    private static StepDocument ToDocument(SagaStep step) => new()
-    {
-        Name = step.Name,
-        Service = step.Service,
-        Action = step.Action,
-        Compensation = step.Compensation,
-        Kind = step.Kind,
-        Group = step.Group,
-        Timeout = step.Timeout,
-        Retry = new RetryDocument
+    private static StepDocument ToDocument(SagaStep step) =>
+        new()
         {
-            FirstPause = step.Retry.FirstPause,
-            Factor = step.Retry.Factor,
-            LongestPause = step.Retry.LongestPause,
-            ForwardAttempts = step.Retry.ForwardAttempts,
-            BackwardAttempts = step.Retry.BackwardAttempts,
-        },
-        WaitFor = step.WaitFor,
-        Input = step.Input.ValueKind == JsonValueKind.Undefined ? null : step.Input,
-    };
+            Name = step.Name,
+            Service = step.Service,
+            Action = step.Action,
+            Compensation = step.Compensation,
+            Kind = step.Kind,
+            Group = step.Group,
+            Timeout = step.Timeout,
+            Retry = new RetryDocument
+            {
+                FirstPause = step.Retry.FirstPause,
+                Factor = step.Retry.Factor,
+                LongestPause = step.Retry.LongestPause,
+                ForwardAttempts = step.Retry.ForwardAttempts,
+                BackwardAttempts = step.Retry.BackwardAttempts,
+            },
+            WaitFor = step.WaitFor,
+            Input = step.Input.ValueKind == JsonValueKind.Undefined ? null : step.Input,
+        };
 
     private static SagaStep ToStep(StepDocument? step)
     {
@@ -100,9 +115,11 @@ public static class SagaDefinitionJson
                 retry?.Factor ?? SagaRetry.Default.Factor,
                 retry?.LongestPause ?? SagaRetry.Default.LongestPause,
                 retry?.ForwardAttempts ?? SagaRetry.Default.ForwardAttempts,
-                retry?.BackwardAttempts ?? SagaRetry.Default.BackwardAttempts),
+                retry?.BackwardAttempts ?? SagaRetry.Default.BackwardAttempts
+            ),
             step?.WaitFor,
-            step?.Input ?? default);
+            step?.Input ?? default
+        );
     }
 
     private static JsonSerializerOptions Create()
@@ -165,14 +182,18 @@ public static class SagaDefinitionJson
     }
 
     /// <summary>
-    /// A duration: a whole number and a unit, such as <c>500ms</c>, <c>30s</c>, <c>15m</c>, <c>1h</c> or <c>7d</c>. It is written with the largest unit that
-    /// divides it.
+    /// A duration: a whole number and a unit, such as <c>500ms</c>, <c>30s</c>, <c>15m</c>, <c>1h</c> or <c>7d</c>. It
+    /// is written with the largest unit that divides it.
     /// </summary>
     private sealed class DurationConverter : JsonConverter<TimeSpan>
     {
         private static readonly (string Unit, long Ticks)[] Units =
         [
-            ("d", TimeSpan.TicksPerDay), ("h", TimeSpan.TicksPerHour), ("m", TimeSpan.TicksPerMinute), ("s", TimeSpan.TicksPerSecond), ("ms", TimeSpan.TicksPerMillisecond),
+            ("d", TimeSpan.TicksPerDay),
+            ("h", TimeSpan.TicksPerHour),
+            ("m", TimeSpan.TicksPerMinute),
+            ("s", TimeSpan.TicksPerSecond),
+            ("ms", TimeSpan.TicksPerMillisecond),
         ];
 
         public override TimeSpan Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
@@ -181,7 +202,10 @@ public static class SagaDefinitionJson
                 throw new JsonException("a duration must be a string: a whole number with its unit, ms, s, m, h or d.");
             var text = reader.GetString()!;
             var digits = text.AsSpan().IndexOfAnyExceptInRange('0', '9');
-            if (digits > 0 && long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out var count))
+            if (
+                digits > 0
+                && long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            )
             {
                 foreach (var (unit, ticks) in Units)
                 {
@@ -190,12 +214,20 @@ public static class SagaDefinitionJson
                 }
             }
 
-            throw new JsonException($"'{(text.Length <= 64 ? text : text[..64])}' is not a duration; use a whole number with its unit, ms, s, m, h or d.");
+            throw new JsonException(
+                $"'{(text.Length <= 64 ? text : text[..64])}' is not a duration; "
+                    + "use a whole number with its unit, ms, s, m, h or d."
+            );
         }
 
         public override void Write(Utf8JsonWriter writer, TimeSpan value, JsonSerializerOptions options)
         {
-            var (unit, ticks) = value == TimeSpan.Zero ? ("s", TimeSpan.TicksPerSecond) : Array.Find(Units, unit => value.Ticks % unit.Ticks == 0 || unit.Ticks == TimeSpan.TicksPerMillisecond);
+            var (unit, ticks) =
+                value == TimeSpan.Zero
+                    ? ("s", TimeSpan.TicksPerSecond)
+                    : Array.Find(Units, unit =>
+                        value.Ticks % unit.Ticks == 0 || unit.Ticks == TimeSpan.TicksPerMillisecond
+                    );
             writer.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"{value.Ticks / ticks}{unit}"));
         }
     }

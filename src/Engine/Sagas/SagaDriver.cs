@@ -4,17 +4,19 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// Runs one activation of a saga. It asks <see cref="SagaMachine"/> what is next, and tells its host what to do, with at most one read or append of the log at
-/// a time. One append contains everything that has arrived meanwhile: answers of services, requests, and the rows that follow from them, up to the next service
-/// call.
+/// Runs one activation of a saga. It asks <see cref="SagaMachine"/> what is next, and tells its host what to do, with
+/// at most one read or append of the log at a time. One append contains everything that has arrived meanwhile: answers
+/// of services, requests, and the rows that follow from them, up to the next service call.
 /// <para>
-/// Invariant: the state never contains more than the log, and only a durable state calls services. If an append finds an existing row, another activation was
-/// first. If its outcome is unknown, the rows may exist or may still appear. In both cases the driver reads the log again and decides anew. Two activations
-/// cannot both append, because the row's sequence number decides.
+/// Invariant: the state never contains more than the log, and only a durable state calls services. If an append finds
+/// an existing row, another activation was first. If its outcome is unknown, the rows may exist or may still appear. In
+/// both cases the driver reads the log again and decides anew. Two activations cannot both append, because the row's
+/// sequence number decides.
 /// </para>
 /// <para>
-/// A crash loses only calls under way, and the next activation repeats them with the same key. An activation that starts a saga appends its first row without
-/// reading the log first. If there already is a log, that append is refused.
+/// A crash loses only calls under way, and the next activation repeats them with the same key. An activation that
+/// starts a saga appends its first row without reading the log first. If there already is a log, that append is
+/// refused.
 /// </para>
 /// Not thread-safe.
 /// </summary>
@@ -43,15 +45,20 @@ public sealed class SagaDriver
         _jitter = jitter;
     }
 
-    /// <summary>The saga's state as last read from its log; null before the first read, and if there is no such saga.</summary>
+    /// <summary>
+    /// The saga's state as last read from its log; null before the first read, and if there is no such saga.
+    /// </summary>
     public SagaState? State { get; private set; }
 
-    /// <summary>Whether nothing is under way and no request waits. The host may then drop the driver, and read the log again when needed.</summary>
+    /// <summary>
+    /// Whether nothing is under way and no request waits. The host may then drop the driver, and read the log again
+    /// when needed.
+    /// </summary>
     public bool IsIdle => _batch is null && !_isReading && _inFlight.Count == 0 && _proposals.Count == 0;
 
     /// <summary>
-    /// Returns what to do now. The host asks again after each of the following answers, after <see cref="Propose"/>, and at the time that
-    /// <see cref="SagaEffect.Wait"/> names.
+    /// Returns what to do now. The host asks again after each of the following answers, after <see cref="Propose"/>,
+    /// and at the time that <see cref="SagaEffect.Wait"/> names.
     /// </summary>
     public IReadOnlyList<SagaEffect> Next(DateTimeOffset now)
     {
@@ -62,7 +69,8 @@ public sealed class SagaDriver
         now = now < _failedOverAt ? _failedOverAt : now;
         if (now < _notBefore)
             return [new SagaEffect.Wait(_notBefore)];
-        var appendsUnread = !_isLoaded && _mayAppendUnread && _proposals.Exists(proposal => proposal.Starts is not null);
+        var appendsUnread =
+            !_isLoaded && _mayAppendUnread && _proposals.Exists(proposal => proposal.Starts is not null);
         _isLoaded &= !_rereads;
         (_mayAppendUnread, _rereads) = (false, false);
         if (!_isLoaded && !appendsUnread)
@@ -74,7 +82,10 @@ public sealed class SagaDriver
         if (FormBatch(now) is { } batch)
         {
             _batch = batch;
-            var append = new SagaEffect.Append(State?.Rows ?? 0, batch.Encoded, batch.After, batch.Stamped?.Stamp) { Scheduled = batch.Scheduled };
+            var append = new SagaEffect.Append(State?.Rows ?? 0, batch.Encoded, batch.After, batch.Stamped?.Stamp)
+            {
+                Scheduled = batch.Scheduled,
+            };
             return SagaFaults.CallBeforeDurable ? [append, .. CallsOf(batch.After, now)] : [append];
         }
 
@@ -96,7 +107,11 @@ public sealed class SagaDriver
     }
 
     private IEnumerable<SagaEffect> CallsOf(SagaState state, DateTimeOffset now) =>
-        SagaMachine.Next(state, now, _inFlight).OfType<SagaAction.Call>().Where(call => _inFlight.Add(call.Step.Step.Name)).Select(call => new SagaEffect.Call(call));
+        SagaMachine
+            .Next(state, now, _inFlight)
+            .OfType<SagaAction.Call>()
+            .Where(call => _inFlight.Add(call.Step.Step.Name))
+            .Select(call => new SagaEffect.Call(call));
 
     /// <summary>Adds a request.</summary>
     /// <returns>Null if the request was accepted, otherwise the reason why not.</returns>
@@ -105,7 +120,10 @@ public sealed class SagaDriver
         ArgumentNullException.ThrowIfNull(proposal);
         if (_proposals.Count >= SagaLimits.MaxProposals)
         {
-            return Failure.NotApplied(ErrorCode.Overloaded, $"saga {_id} has {SagaLimits.MaxProposals} waiting requests, which is the limit; try again later") with
+            return Failure.NotApplied(
+                ErrorCode.Overloaded,
+                $"saga {_id} has {SagaLimits.MaxProposals} waiting requests, which is the limit; try again later"
+            ) with
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             };
@@ -137,19 +155,23 @@ public sealed class SagaDriver
         _isLoaded = true;
         _failures = 0;
         State = state;
-        foreach (var proposal in _proposals.Where(proposal => proposal.Sent.Exists(sent => rows.Any(row => row.Span.SequenceEqual(sent)))).ToList())
+        foreach (
+            var proposal in _proposals
+                .Where(proposal => proposal.Sent.Exists(sent => rows.Any(row => row.Span.SequenceEqual(sent))))
+                .ToList()
+        )
             Complete(proposal, new SagaVerdict.Already(IsRepeated: false));
     }
 
     /// <summary>
-    /// Reports the last forced failover of the log, before <see cref="Next"/>. The driver reads the log again, because it may have lost rows. A saga whose
-    /// last row is older gets a row that holds it.
+    /// Reports the last forced failover of the log, before <see cref="Next"/>. The driver reads the log again, because
+    /// it may have lost rows. A saga whose last row is older gets a row that holds it.
     /// </summary>
     public void FailedOver(DateTimeOffset at) => (_failedOverAt, _isLoaded) = (at, false);
 
     /// <summary>
-    /// Reports that another activation may have appended. The driver reads the log before it decides anything else, even if a read or an append is under way: that
-    /// may have been answered before.
+    /// Reports that another activation may have appended. The driver reads the log before it decides anything else,
+    /// even if a read or an append is under way: that may have been answered before.
     /// </summary>
     public void Reread() => _rereads = true;
 
@@ -160,7 +182,9 @@ public sealed class SagaDriver
         Pause(now);
     }
 
-    /// <summary>Reports that the log was read but is unusable. The driver does nothing before <paramref name="until"/>.</summary>
+    /// <summary>
+    /// Reports that the log was read but is unusable. The driver does nothing before <paramref name="until"/>.
+    /// </summary>
     public void Unusable(DateTimeOffset until)
     {
         _isReading = false;
@@ -199,7 +223,15 @@ public sealed class SagaDriver
                 Complete(batch.Stamped!, new SagaVerdict.Already(IsRepeated: true));
                 break;
             case SagaAppendOutcome.StampMismatch:
-                Complete(batch.Stamped!, new SagaVerdict.Refused(Failure.NotApplied(ErrorCode.IdempotencyMismatch, "the idempotency key was used for another request")));
+                Complete(
+                    batch.Stamped!,
+                    new SagaVerdict.Refused(
+                        Failure.NotApplied(
+                            ErrorCode.IdempotencyMismatch,
+                            "the idempotency key was used for another request"
+                        )
+                    )
+                );
                 break;
             default:
                 throw new InvalidOperationException($"unknown outcome {outcome}");
@@ -215,7 +247,9 @@ public sealed class SagaDriver
     }
 
     private static SagaCallResult Bounded(SagaCallResult result) =>
-        SagaJson.WhyNot(result.Output) is { } why ? new(SagaCallStatus.Bug, default, $"the service's output is invalid: {why}") : result;
+        SagaJson.WhyNot(result.Output) is { } why
+            ? new(SagaCallStatus.Bug, default, $"the service's output is invalid: {why}")
+            : result;
 
     private void Accept(Batch batch)
     {
@@ -238,7 +272,9 @@ public sealed class SagaDriver
             proposal.Complete(verdict);
     }
 
-    private void Pause(DateTimeOffset now) => _notBefore = now + new Backoff(SagaLimits.FirstLogPause, SagaLimits.LongestLogPause).After(++_failures, _jitter());
+    private void Pause(DateTimeOffset now) =>
+        _notBefore =
+            now + new Backoff(SagaLimits.FirstLogPause, SagaLimits.LongestLogPause).After(++_failures, _jitter());
 
     /// <returns>Null if there is nothing to append.</returns>
     private Batch? FormBatch(DateTimeOffset now)
@@ -249,19 +285,25 @@ public sealed class SagaDriver
         TakeProposals(batch, now);
         TakeAnswers(batch, now);
         var inFlight = _inFlight.Except(batch.Answers.Select(answer => answer.Call.Step.Step.Name)).ToHashSet();
-        while (batch.HasRoom && batch.State is { } state && SagaMachine.Next(state, now, inFlight) is [SagaAction.Append next])
+        while (
+            batch.HasRoom
+            && batch.State is { } state
+            && SagaMachine.Next(state, now, inFlight) is [SagaAction.Append next]
+        )
             batch.Add(InjectFault(state, next.Row));
         return batch.Encoded.Count > 0 ? batch : null;
     }
 
-    private static SagaEvent InjectFault(SagaState state, SagaEvent row) => row is SagaEvent.UndoScheduled undo && state.Find(undo.Step).Status switch
-    {
-        SagaStepStatus.Scheduled => SagaFaults.SkipUndoOfUnknown,
-        SagaStepStatus.Skipped => SagaFaults.ForgetSkipped,
-        _ => false,
-    }
-        ? new SagaEvent.UndoCompleted(row.At, undo.Step, default)
-        : row;
+    private static SagaEvent InjectFault(SagaState state, SagaEvent row) =>
+        row is SagaEvent.UndoScheduled undo
+        && state.Find(undo.Step).Status switch
+        {
+            SagaStepStatus.Scheduled => SagaFaults.SkipUndoOfUnknown,
+            SagaStepStatus.Skipped => SagaFaults.ForgetSkipped,
+            _ => false,
+        }
+            ? new SagaEvent.UndoCompleted(row.At, undo.Step, default)
+            : row;
 
     private void TakeProposals(Batch batch, DateTimeOffset now)
     {
@@ -321,7 +363,11 @@ public sealed class SagaDriver
         public void Add(SagaEvent row, SagaProposal? proposal = null)
         {
             State = State is null
-                ? SagaState.Of(proposal?.Starts ?? throw new InvalidOperationException($"{row.GetType().Name} cannot be the first row"), [row])
+                ? SagaState.Of(
+                    proposal?.Starts
+                        ?? throw new InvalidOperationException($"{row.GetType().Name} cannot be the first row"),
+                    [row]
+                )
                 : State.Apply(row);
             var bytes = SagaJson.Encode(row);
             Encoded.Add(bytes);

@@ -5,23 +5,34 @@ namespace GrainDb.Engine.Sagas;
 /// <summary>What the host of a <see cref="SagaDriver"/> must do.</summary>
 public abstract record SagaEffect
 {
-    /// <summary>Read the whole log and its definition, then call <see cref="SagaDriver.Loaded"/> or <see cref="SagaDriver.LoadFailed"/>.</summary>
+    /// <summary>
+    /// Read the whole log and its definition, then call <see cref="SagaDriver.Loaded"/> or
+    /// <see cref="SagaDriver.LoadFailed"/>.
+    /// </summary>
     public sealed record Load : SagaEffect;
 
     /// <summary>
-    /// Append all rows or none, together with the saga's index row, if there is no row at <paramref name="From"/>. Then call <see cref="SagaDriver.Appended"/>.
+    /// Append all rows or none, together with the saga's index row, if there is no row at <paramref name="From"/>. Then
+    /// call <see cref="SagaDriver.Appended"/>.
     /// </summary>
     /// <param name="From">The sequence number of the first row.</param>
     /// <param name="Rows">The encoded rows in order.</param>
     /// <param name="After">The saga's state after these rows.</param>
     /// <param name="Stamp">The idempotency stamp to store with the rows; null for none.</param>
-    public sealed record Append(int From, IReadOnlyList<ReadOnlyMemory<byte>> Rows, SagaState After, IdempotencyStamp? Stamp) : SagaEffect
+    public sealed record Append(
+        int From,
+        IReadOnlyList<ReadOnlyMemory<byte>> Rows,
+        SagaState After,
+        IdempotencyStamp? Stamp
+    ) : SagaEffect
     {
         /// <summary>The steps that these rows schedule.</summary>
         public IReadOnlyList<string> Scheduled { get; init; } = [];
     }
 
-    /// <summary>Call a service, then call <see cref="SagaDriver.Answered"/>. Other effects need not wait for it.</summary>
+    /// <summary>
+    /// Call a service, then call <see cref="SagaDriver.Answered"/>. Other effects need not wait for it.
+    /// </summary>
     /// <param name="Step">The call to make.</param>
     public sealed record Call(SagaAction.Call Step) : SagaEffect;
 

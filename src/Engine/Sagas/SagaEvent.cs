@@ -4,8 +4,9 @@ using System.Text.Json.Serialization;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// A row of a saga's log. The next action depends only on the log. Rows are appended by compare-and-set on their sequence number, so only one of two
-/// activations can continue. The names of events are stored: never change or reuse one.
+/// A row of a saga's log. The next action depends only on the log. Rows are appended by compare-and-set on their
+/// sequence number, so only one of two activations can continue. The names of events are stored: never change or reuse
+/// one.
 /// </summary>
 /// <param name="At">When the row was appended, by the database's time.</param>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "event")]
@@ -32,13 +33,16 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// <param name="Definition">The definition's name.</param>
     /// <param name="Version">The definition's version, which stays the same for the saga's whole life.</param>
     /// <param name="Input">The saga's input.</param>
-    public sealed record Started(DateTimeOffset At, string Id, string Definition, int Version, JsonElement Input) : SagaEvent(At)
+    public sealed record Started(DateTimeOffset At, string Id, string Definition, int Version, JsonElement Input)
+        : SagaEvent(At)
     {
         /// <summary>The trace of the request that started the saga (W3C <c>traceparent</c>); null for none.</summary>
         public string? TraceParent { get; init; }
     }
 
-    /// <summary>A step is about to be called. From now on it may have an effect, so it must be undone if the saga turns back.</summary>
+    /// <summary>
+    /// A step is about to be called. From now on it may have an effect, so it must be undone if the saga turns back.
+    /// </summary>
     /// <param name="At">When the row was appended.</param>
     /// <param name="Step">The step.</param>
     /// <param name="Input">The service's input, the same for every attempt.</param>
@@ -52,9 +56,20 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// <param name="Reason">The service's reason.</param>
     /// <param name="RetryAt">When the next attempt is due.</param>
     /// <param name="IsExhausted">Whether this was the last attempt that the step's retry settings allow.</param>
-    /// <param name="IsBug">Whether no attempt can succeed, because the definition or the service is wrong. The saga then waits for a person, because turning
-    /// back would hide the mistake.</param>
-    public sealed record AttemptFailed(DateTimeOffset At, string Step, bool IsUndo, int Attempt, string Reason, DateTimeOffset RetryAt, bool IsExhausted, bool IsBug) : SagaEvent(At);
+    /// <param name="IsBug">
+    /// Whether no attempt can succeed, because the definition or the service is wrong. The saga then waits for a
+    /// person, because turning back would hide the mistake.
+    /// </param>
+    public sealed record AttemptFailed(
+        DateTimeOffset At,
+        string Step,
+        bool IsUndo,
+        int Attempt,
+        string Reason,
+        DateTimeOffset RetryAt,
+        bool IsExhausted,
+        bool IsBug
+    ) : SagaEvent(At);
 
     /// <summary>A step had its effect.</summary>
     /// <param name="At">When the row was appended.</param>
@@ -80,7 +95,8 @@ public abstract record SagaEvent(DateTimeOffset At)
     public sealed record UndoCompleted(DateTimeOffset At, string Step, JsonElement Output) : SagaEvent(At);
 
     /// <summary>
-    /// The saga has passed the point of no return and only goes forward from now on. This is after the pivot or, without one, before the first retriable step.
+    /// The saga has passed the point of no return and only goes forward from now on. This is after the pivot or,
+    /// without one, before the first retriable step.
     /// </summary>
     /// <param name="At">When the row was appended.</param>
     public sealed record PivotPassed(DateTimeOffset At) : SagaEvent(At);
@@ -97,7 +113,9 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// <param name="Reason">The caller's reason.</param>
     public sealed record CancelRequested(DateTimeOffset At, string Actor, string Reason) : SagaEvent(At);
 
-    /// <summary>The saga's deadline passed. Before the pivot the saga turns back. After it, a person must act.</summary>
+    /// <summary>
+    /// The saga's deadline passed. Before the pivot the saga turns back. After it, a person must act.
+    /// </summary>
     /// <param name="At">When the row was appended.</param>
     public sealed record DeadlinePassed(DateTimeOffset At) : SagaEvent(At);
 
@@ -115,9 +133,18 @@ public abstract record SagaEvent(DateTimeOffset At)
     /// <param name="Reason">The person's reason.</param>
     /// <param name="Output">For <see cref="SagaOperatorAction.Skip"/>: replaces the service's output.</param>
     public sealed record Operator(
-        DateTimeOffset At, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] SagaOperatorAction Action, string? Step, string Actor, string Reason, JsonElement Output) : SagaEvent(At);
+        DateTimeOffset At,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] SagaOperatorAction Action,
+        string? Step,
+        string Actor,
+        string Reason,
+        JsonElement Output
+    ) : SagaEvent(At);
 
-    /// <summary>A forced failover may have lost rows before this one, whose calls were made. The saga does nothing until a person resumes it.</summary>
+    /// <summary>
+    /// A forced failover may have lost rows before this one, whose calls were made. The saga does nothing until a
+    /// person resumes it.
+    /// </summary>
     /// <param name="At">When the row was appended; not before the failover.</param>
     public sealed record FailedOver(DateTimeOffset At) : SagaEvent(At);
 

@@ -10,25 +10,18 @@ internal static class SagaFaults
 #endif
         // A step is called before its schedule is durable.
         CallBeforeDurable = new(),
-
         // Compensation skips steps whose outcome is unknown.
         SkipUndoOfUnknown = new(),
-
         // An append with an unknown outcome counts as durable.
         GuessAppended = new(),
-
         // A withdrawn request is reported as certainly without effect, although its append may still succeed.
         ForgetSent = new(),
-
         // The host uses a new key for every attempt.
         NewKeyPerAttempt = new(),
-
         // The log appends without its condition, so two activations can both append.
         AppendAnyway = new(),
-
         // The host does not settle a step at its service.
         SettleNothing = new(),
-
         // Compensation skips steps that a person skipped.
         ForgetSkipped = new();
 }

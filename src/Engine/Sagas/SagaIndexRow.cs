@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace GrainDb.Engine.Sagas;
 
-/// <summary>A summary of one saga for lists and the supervisor. It is written together with the rows of the log that change it.</summary>
+/// <summary>
+/// A summary of one saga for lists and the supervisor. It is written together with the rows of the log that change it.
+/// </summary>
 /// <param name="Id">The saga's id.</param>
 /// <param name="Definition">The definition's name.</param>
 /// <param name="Version">The definition's version.</param>
@@ -12,7 +14,9 @@ namespace GrainDb.Engine.Sagas;
 /// <param name="Reason">Why the saga does not continue, or how it ended; null if there is no reason to show.</param>
 /// <param name="StartedAt">When the saga was started.</param>
 /// <param name="UpdatedAt">When the last row was appended.</param>
-/// <param name="Due">When the saga must continue by itself; null if it has ended or waits for a request or signal.</param>
+/// <param name="Due">
+/// When the saga must continue by itself; null if it has ended or waits for a request or signal.
+/// </param>
 public sealed record SagaIndexRow(
     string Id,
     string Definition,
@@ -23,7 +27,8 @@ public sealed record SagaIndexRow(
     string? Reason,
     DateTimeOffset StartedAt,
     DateTimeOffset UpdatedAt,
-    DateTimeOffset? Due)
+    DateTimeOffset? Due
+)
 {
     private static readonly HashSet<string> NothingInFlight = [];
 
@@ -36,7 +41,17 @@ public sealed record SagaIndexRow(
         ArgumentNullException.ThrowIfNull(state);
         var now = state.UpdatedAt;
         return new SagaIndexRow(
-            state.Id, state.Definition.Name, state.Definition.Version, state.StatusAt(now), state.IsPaused, StepOf(state)?.Step.Name, state.WhyHere(now), state.StartedAt, now, DueOf(state, now));
+            state.Id,
+            state.Definition.Name,
+            state.Definition.Version,
+            state.StatusAt(now),
+            state.IsPaused,
+            StepOf(state)?.Step.Name,
+            state.WhyHere(now),
+            state.StartedAt,
+            now,
+            DueOf(state, now)
+        );
     }
 
     /// <summary>Returns the stored bytes.</summary>
@@ -45,11 +60,12 @@ public sealed record SagaIndexRow(
     /// <summary>Reads the stored bytes.</summary>
     /// <exception cref="JsonException">This version cannot read the row.</exception>
     public static SagaIndexRow Decode(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize<SagaIndexRow>(bytes, SagaJson.Options) ?? throw new JsonException("a row of the saga index is null");
+        JsonSerializer.Deserialize<SagaIndexRow>(bytes, SagaJson.Options)
+        ?? throw new JsonException("a row of the saga index is null");
 
     /// <summary>
-    /// Returns the present step: the one in which the saga is stuck; else, going forward, the first one that is not done, or, going back, the last one that
-    /// must still be undone.
+    /// Returns the present step: the one in which the saga is stuck; else, going forward, the first one that is not
+    /// done, or, going back, the last one that must still be undone.
     /// </summary>
     public static SagaStepState? StepOf(SagaState state)
     {
@@ -66,6 +82,8 @@ public sealed record SagaIndexRow(
     private static DateTimeOffset? DueOf(SagaState state, DateTimeOffset now)
     {
         var actions = SagaMachine.Next(state, now, NothingInFlight);
-        return actions is [SagaAction.Wait wait] ? wait.Until : actions.Count == 0 ? null : now;
+        return actions is [SagaAction.Wait wait] ? wait.Until
+            : actions.Count == 0 ? null
+            : now;
     }
 }

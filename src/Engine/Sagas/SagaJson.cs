@@ -20,9 +20,13 @@ public static class SagaJson
     /// <summary>Reads a row of the log.</summary>
     /// <exception cref="JsonException">This version does not know the row.</exception>
     public static SagaEvent Decode(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize<SagaEvent>(bytes, Options) ?? throw new JsonException("a row of a saga's log is null");
+        JsonSerializer.Deserialize<SagaEvent>(bytes, Options)
+        ?? throw new JsonException("a row of a saga's log is null");
 
-    /// <summary>Returns why an input, an output or a payload cannot be stored; null if it can. Every activation must be able to read what is stored.</summary>
+    /// <summary>
+    /// Returns why an input, an output or a payload cannot be stored; null if it can. Every activation must be able to
+    /// read what is stored.
+    /// </summary>
     public static string? WhyNot(JsonElement document)
     {
         if (document.ValueKind == JsonValueKind.Undefined)
@@ -31,7 +35,9 @@ public static class SagaJson
             return $"it has {bytes} bytes; the limit is {SagaLimits.MaxDocumentBytes}";
         try
         {
-            return IsShallow(document, SagaLimits.MaxDocumentDepth) ? null : $"it is nested deeper than {SagaLimits.MaxDocumentDepth} levels";
+            return IsShallow(document, SagaLimits.MaxDocumentDepth)
+                ? null
+                : $"it is nested deeper than {SagaLimits.MaxDocumentDepth} levels";
         }
         catch (InvalidOperationException)
         {
@@ -50,7 +56,10 @@ public static class SagaJson
             case JsonValueKind.Array:
                 return depth > 0 && element.EnumerateArray().All(item => IsShallow(item, depth - 1));
             case JsonValueKind.Object:
-                return depth > 0 && element.EnumerateObject().All(member => member.Name is not null && IsShallow(member.Value, depth - 1));
+                return depth > 0
+                    && element
+                        .EnumerateObject()
+                        .All(member => member.Name is not null && IsShallow(member.Value, depth - 1));
             default:
                 return true;
         }

@@ -17,12 +17,15 @@ public static class SagaLimits
     /// <summary>The most bytes of a definition, an input, an output or a signal's payload, as JSON.</summary>
     public const int MaxDocumentBytes = 64 * 1024;
 
-    /// <summary>The deepest nesting of an input, an output or a payload. JSON readers stop at 64 levels, and the stored documents add some of their own.</summary>
+    /// <summary>
+    /// The deepest nesting of an input, an output or a payload. JSON readers stop at 64 levels, and the stored
+    /// documents add some of their own.
+    /// </summary>
     public const int MaxDocumentDepth = 48;
 
     /// <summary>
-    /// The most rows of a saga's log. A saga that reaches it is stuck and can only be closed. A few more rows may follow: answers to calls under way, and the
-    /// row that says that it is stuck.
+    /// The most rows of a saga's log. A saga that reaches it is stuck and can only be closed. A few more rows may
+    /// follow: answers to calls under way, and the row that says that it is stuck.
     /// </summary>
     public const int MaxLogRows = 10_000;
 
@@ -53,7 +56,9 @@ public static class SagaLimits
     /// <summary>The longest deadline of a saga.</summary>
     public static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(365);
 
-    /// <summary>The first pause after a failed read or append of the log. It doubles up to <see cref="LongestLogPause"/>.</summary>
+    /// <summary>
+    /// The first pause after a failed read or append of the log. It doubles up to <see cref="LongestLogPause"/>.
+    /// </summary>
     public static readonly TimeSpan FirstLogPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The longest pause after a failed read or append of the log.</summary>

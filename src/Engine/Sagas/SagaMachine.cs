@@ -3,13 +3,15 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// Decides what a saga does next, from its log and the time. The driver appends the requested rows by compare-and-set before it does anything else. It makes
-/// the calls, converts each answer to a row with <see cref="Judge"/>, and asks again. After a crash it reads the log and gets the same decision, so it repeats
-/// calls without a recorded outcome, with the same key.
+/// Decides what a saga does next, from its log and the time. The driver appends the requested rows by compare-and-set
+/// before it does anything else. It makes the calls, converts each answer to a row with <see cref="Judge"/>, and asks
+/// again. After a crash it reads the log and gets the same decision, so it repeats calls without a recorded outcome,
+/// with the same key.
 /// <para>
-/// Invariants: a step is called only after its <see cref="SagaEvent.StepScheduled"/> is durable, so no possible effect is ever forgotten. Before the pivot, a
-/// saga that turns back undoes every scheduled step, in reverse order. After the pivot it cannot turn back. It ends as <see cref="SagaStatus.Compensated"/>
-/// only when every step that could have an effect has a recorded outcome.
+/// Invariants: a step is called only after its <see cref="SagaEvent.StepScheduled"/> is durable, so no possible effect
+/// is ever forgotten. Before the pivot, a saga that turns back undoes every scheduled step, in reverse order. After the
+/// pivot it cannot turn back. It ends as <see cref="SagaStatus.Compensated"/> only when every step that could have an
+/// effect has a recorded outcome.
 /// </para>
 /// </summary>
 public static class SagaMachine
@@ -42,8 +44,16 @@ public static class SagaMachine
     /// <param name="result">The answer.</param>
     /// <param name="now">The time.</param>
     /// <param name="jitter">Uniform in [0, 1).</param>
-    /// <returns>Null if the answer no longer matters, because the step already has its outcome or is being undone.</returns>
-    public static SagaEvent? Judge(SagaState state, SagaAction.Call call, SagaCallResult result, DateTimeOffset now, double jitter)
+    /// <returns>
+    /// Null if the answer no longer matters, because the step already has its outcome or is being undone.
+    /// </returns>
+    public static SagaEvent? Judge(
+        SagaState state,
+        SagaAction.Call call,
+        SagaCallResult result,
+        DateTimeOffset now,
+        double jitter
+    )
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(call);
@@ -51,13 +61,28 @@ public static class SagaMachine
         var step = state.Find(call.Step.Step.Name);
         if (state.End is not null || step.Status != (call.IsUndo ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled))
             return null;
-        var reason = result.Reason.Length <= SagaLimits.MaxReasonLength ? result.Reason : result.Reason[..SagaLimits.MaxReasonLength];
+        var reason =
+            result.Reason.Length <= SagaLimits.MaxReasonLength
+                ? result.Reason
+                : result.Reason[..SagaLimits.MaxReasonLength];
         return result.Status switch
         {
-            SagaCallStatus.Completed when call.IsUndo => new SagaEvent.UndoCompleted(now, step.Step.Name, result.Output),
+            SagaCallStatus.Completed when call.IsUndo => new SagaEvent.UndoCompleted(
+                now,
+                step.Step.Name,
+                result.Output
+            ),
             SagaCallStatus.Completed => new SagaEvent.StepCompleted(now, step.Step.Name, result.Output),
-            SagaCallStatus.Rejected when !call.IsUndo && step.Step.Kind != SagaStepKind.Retriable => new SagaEvent.StepRejected(now, step.Step.Name, reason),
-            SagaCallStatus.Bug or SagaCallStatus.Rejected => Failed(step, call.IsUndo, reason, now, jitter, isBug: true),
+            SagaCallStatus.Rejected when !call.IsUndo && step.Step.Kind != SagaStepKind.Retriable =>
+                new SagaEvent.StepRejected(now, step.Step.Name, reason),
+            SagaCallStatus.Bug or SagaCallStatus.Rejected => Failed(
+                step,
+                call.IsUndo,
+                reason,
+                now,
+                jitter,
+                isBug: true
+            ),
             _ => Failed(step, call.IsUndo, reason, now, jitter, isBug: false),
         };
     }
@@ -78,11 +103,20 @@ public static class SagaMachine
             {
                 (SagaOperatorAction.Retry, SagaStepStatus.Scheduled or SagaStepStatus.Undoing) => null,
                 (SagaOperatorAction.Skip, SagaStepStatus.Scheduled) when !state.IsBackward => null,
-                (SagaOperatorAction.Retry or SagaOperatorAction.Skip, SagaStepStatus.NotStarted) when state.StuckIn == step && !state.IsBackward => null, // the saga could not build its input
+                (SagaOperatorAction.Retry or SagaOperatorAction.Skip, SagaStepStatus.NotStarted)
+                    when state.StuckIn == step && !state.IsBackward => null, // the saga could not build its input
                 (SagaOperatorAction.MarkUndone, SagaStepStatus.Undoing) => null,
-                (SagaOperatorAction.MarkUndone, SagaStepStatus.Scheduled or SagaStepStatus.Completed or SagaStepStatus.Skipped) when state.IsBackward => null,
+                (
+                    SagaOperatorAction.MarkUndone,
+                    SagaStepStatus.Scheduled
+                        or SagaStepStatus.Completed
+                        or SagaStepStatus.Skipped
+                ) when state.IsBackward => null,
                 (SagaOperatorAction.MarkUndone, SagaStepStatus.Rejected) when found.IsRefusalOpen => null,
-                _ => Refused($"step '{step}' is {SagaJson.NameOf(found.Status)}, and the saga is going {(state.IsBackward ? "back" : "forward")}"),
+                _ => Refused(
+                    $"step '{step}' is {SagaJson.NameOf(found.Status)}, "
+                        + $"and the saga is going {(state.IsBackward ? "back" : "forward")}"
+                ),
             };
         }
 
@@ -95,30 +129,43 @@ public static class SagaMachine
         };
     }
 
-    /// <summary>Returns why the saga cannot turn back now; null if it can. A repeated cancellation is not an error.</summary>
+    /// <summary>
+    /// Returns why the saga cannot turn back now; null if it can. A repeated cancellation is not an error.
+    /// </summary>
     public static Failure? WhyNotCancel(SagaState state)
     {
         ArgumentNullException.ThrowIfNull(state);
         if (state.End is { } end)
-            return end == SagaStatus.Completed ? PastPivot(state) : Refused($"the saga has ended: {SagaJson.NameOf(end)}");
-        return !state.CanTurnBack ? PastPivot(state) : state.IsLogFull ? LogFull(state) : null;
+            return end == SagaStatus.Completed
+                ? PastPivot(state)
+                : Refused($"the saga has ended: {SagaJson.NameOf(end)}");
+        return !state.CanTurnBack ? PastPivot(state)
+            : state.IsLogFull ? LogFull(state)
+            : null;
     }
 
     /// <summary>
-    /// Starts nothing new because the log is full. A saga that needs only its last row gets it. Any other saga becomes stuck, and a person must close it.
+    /// Starts nothing new because the log is full. A saga that needs only its last row gets it. Any other saga becomes
+    /// stuck, and a person must close it.
     /// </summary>
     private static List<SagaAction> NextWithFullLog(SagaState state, DateTimeOffset now)
     {
         if (SagaIndexRow.StepOf(state) is not { } step)
             return state.IsBackward ? Backward(state, now, NothingInFlight) : Forward(state, now, NothingInFlight);
-        return state.StuckIn is null ? [new SagaAction.Append(new SagaEvent.Stuck(now, step.Step.Name, WhyLogFull(state)))] : [new SagaAction.Wait(null)];
+        return state.StuckIn is null
+            ? [new SagaAction.Append(new SagaEvent.Stuck(now, step.Step.Name, WhyLogFull(state)))]
+            : [new SagaAction.Wait(null)];
     }
 
     private static List<SagaAction> Forward(SagaState state, DateTimeOffset now, IReadOnlySet<string> inFlight)
     {
         if (FindExhausted(state) is { } stuck)
             return [new SagaAction.Append(new SagaEvent.Stuck(now, stuck.Step.Name, stuck.Reason ?? ""))];
-        if (!state.IsPastPivot && state.Steps.Any(step => step.Step.Kind != SagaStepKind.Compensatable) && state.Steps.All(step => IsDone(step) || step.Step.Kind == SagaStepKind.Retriable))
+        if (
+            !state.IsPastPivot
+            && state.Steps.Any(step => step.Step.Kind != SagaStepKind.Compensatable)
+            && state.Steps.All(step => IsDone(step) || step.Step.Kind == SagaStepKind.Retriable)
+        )
             return [new SagaAction.Append(new SagaEvent.PivotPassed(now))];
         var next = state.Steps.ToList().FindIndex(step => !IsDone(step));
         if (next < 0)
@@ -128,11 +175,22 @@ public static class SagaMachine
         for (var i = first; i <= last; i++)
         {
             var step = state.Steps[i];
-            if (step.Status == SagaStepStatus.NotStarted && !state.IsPaused && (step.Step.WaitFor is not { } signal || state.Signals.ContainsKey(signal)))
+            if (
+                step.Status == SagaStepStatus.NotStarted
+                && !state.IsPaused
+                && (step.Step.WaitFor is not { } signal || state.Signals.ContainsKey(signal))
+            )
             {
                 var input = step.Step.InputFor(state);
                 if (SagaJson.WhyNot(input) is { } why)
-                    return state.StuckIn is null ? [new SagaAction.Append(new SagaEvent.Stuck(now, step.Step.Name, $"its input is invalid: {why}"))] : [];
+                    return state.StuckIn is null
+                        ?
+                        [
+                            new SagaAction.Append(
+                                new SagaEvent.Stuck(now, step.Step.Name, $"its input is invalid: {why}")
+                            ),
+                        ]
+                        : [];
                 return [new SagaAction.Append(new SagaEvent.StepScheduled(now, step.Step.Name, input))];
             }
 
@@ -156,7 +214,9 @@ public static class SagaMachine
         {
             var step = state.Steps[i];
             if (!MustBeUndone(step) || (inFlight.Contains(step.Step.Name) && step.Status != SagaStepStatus.Undoing))
-                continue; // wait for the running call: it must not overlap with the undo, and its answer may make the undo unnecessary
+                // Wait for the running call: it must not overlap with the undo, and its answer may make the undo
+                // unnecessary.
+                continue;
             if (step.Status != SagaStepStatus.Undoing && !state.IsPaused)
                 return [new SagaAction.Append(new SagaEvent.UndoScheduled(now, step.Step.Name))];
             if (step.Status == SagaStepStatus.Undoing && MayCall(state, step, now, inFlight))
@@ -166,48 +226,90 @@ public static class SagaMachine
         return actions;
     }
 
-    /// <summary>Ends a saga that has turned back. If a step may have an effect and has no compensation, a person must act.</summary>
+    /// <summary>
+    /// Ends a saga that has turned back. If a step may have an effect and has no compensation, a person must act.
+    /// </summary>
     private static List<SagaAction> EndBackward(SagaState state, DateTimeOffset now) =>
-        state.Steps.FirstOrDefault(step => step.HasObligation) is not { } left ? [new SagaAction.Append(new SagaEvent.Ended(now, SagaStatus.Compensated))]
-        : state.StuckIn is null ? [new SagaAction.Append(new SagaEvent.Stuck(now, left.Step.Name, "the step may have had an effect and has no compensation"))]
+        state.Steps.FirstOrDefault(step => step.HasObligation) is not { } left
+            ? [new SagaAction.Append(new SagaEvent.Ended(now, SagaStatus.Compensated))]
+        : state.StuckIn is null
+            ?
+            [
+                new SagaAction.Append(
+                    new SagaEvent.Stuck(now, left.Step.Name, "the step may have had an effect and has no compensation")
+                ),
+            ]
         : [];
 
     private static bool MustBeUndone(SagaStepState step) => step.HasObligation && step.Step.Compensation is not null;
 
     private static bool IsDone(SagaStepState step) => step.Status is SagaStepStatus.Completed or SagaStepStatus.Skipped;
 
-    private static bool MayCall(SagaState state, SagaStepState step, DateTimeOffset now, IReadOnlySet<string> inFlight) =>
-        !state.IsPaused && step.RetryAt <= now && !inFlight.Contains(step.Step.Name);
+    private static bool MayCall(
+        SagaState state,
+        SagaStepState step,
+        DateTimeOffset now,
+        IReadOnlySet<string> inFlight
+    ) => !state.IsPaused && step.RetryAt <= now && !inFlight.Contains(step.Step.Name);
 
-    /// <summary>Returns a step that has used all attempts in the present direction, unless the saga is already marked as stuck.</summary>
-    private static SagaStepState? FindExhausted(SagaState state) => state.StuckIn is not null
-        ? null
-        : state.Steps.FirstOrDefault(step => step.IsExhausted && step.Status == (state.IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled));
+    /// <summary>
+    /// Returns a step that has used all attempts in the present direction, unless the saga is already marked as stuck.
+    /// </summary>
+    private static SagaStepState? FindExhausted(SagaState state) =>
+        state.StuckIn is not null
+            ? null
+            : state.Steps.FirstOrDefault(step =>
+                step.IsExhausted
+                && step.Status == (state.IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled)
+            );
 
     private static DateTimeOffset? NextMoment(SagaState state, IReadOnlySet<string> inFlight)
     {
         var moments = state.IsPaused
             ? []
-            : state.Steps.Where(step => step.Status == (state.IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled) && !inFlight.Contains(step.Step.Name))
-                .Select(step => step.RetryAt).ToList();
+            : state
+                .Steps.Where(step =>
+                    step.Status == (state.IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled)
+                    && !inFlight.Contains(step.Step.Name)
+                )
+                .Select(step => step.RetryAt)
+                .ToList();
         if (state.Definition.Deadline is { } deadline && !state.IsOverdue)
             moments.Add(state.StartedAt + deadline);
         return moments.Count == 0 ? null : moments.Min();
     }
 
-    private static SagaEvent.AttemptFailed Failed(SagaStepState step, bool isUndo, string reason, DateTimeOffset now, double jitter, bool isBug)
+    private static SagaEvent.AttemptFailed Failed(
+        SagaStepState step,
+        bool isUndo,
+        string reason,
+        DateTimeOffset now,
+        double jitter,
+        bool isBug
+    )
     {
         var attempt = step.Failed + 1;
         var retry = step.Step.Retry;
         var isExhausted = isBug || attempt >= (isUndo ? retry.BackwardAttempts : retry.ForwardAttempts);
-        return new SagaEvent.AttemptFailed(now, step.Step.Name, isUndo, attempt, reason, now + (isExhausted ? SagaLimits.StuckRetry : retry.PauseAfter(attempt, jitter)), isExhausted, isBug);
+        return new SagaEvent.AttemptFailed(
+            now,
+            step.Step.Name,
+            isUndo,
+            attempt,
+            reason,
+            now + (isExhausted ? SagaLimits.StuckRetry : retry.PauseAfter(attempt, jitter)),
+            isExhausted,
+            isBug
+        );
     }
 
-    internal static string WhyLogFull(SagaState state) => $"the saga's log has {state.Rows} rows, and the limit is {SagaLimits.MaxLogRows}; close the saga";
+    internal static string WhyLogFull(SagaState state) =>
+        $"the saga's log has {state.Rows} rows, and the limit is {SagaLimits.MaxLogRows}; close the saga";
 
     private static Failure LogFull(SagaState state) => Refused(WhyLogFull(state));
 
-    private static Failure PastPivot(SagaState state) => Failure.NotApplied(ErrorCode.SagaPastPivot, $"saga {state.Id} is past the point of no return");
+    private static Failure PastPivot(SagaState state) =>
+        Failure.NotApplied(ErrorCode.SagaPastPivot, $"saga {state.Id} is past the point of no return");
 
     private static Failure Refused(string why) => Failure.NotApplied(ErrorCode.SagaStateConflict, why);
 }

@@ -21,8 +21,8 @@ public abstract record SagaVerdict
 }
 
 /// <summary>
-/// A request that waits to be committed. The driver evaluates it against the newest state before each append, until it is in the log or refused. It is
-/// evaluated again after an append that failed.
+/// A request that waits to be committed. The driver evaluates it against the newest state before each append, until it
+/// is in the log or refused. It is evaluated again after an append that failed.
 /// </summary>
 public sealed class SagaProposal
 {
@@ -32,7 +32,11 @@ public sealed class SagaProposal
     /// <param name="evaluate">Decides the request. The state is null if the saga does not exist.</param>
     /// <param name="stamp">The idempotency stamp to store with its row; null for none.</param>
     /// <param name="done">Called once with the decision. A row is then durable.</param>
-    public SagaProposal(Func<SagaState?, DateTimeOffset, SagaVerdict> evaluate, IdempotencyStamp? stamp, Action<SagaVerdict> done)
+    public SagaProposal(
+        Func<SagaState?, DateTimeOffset, SagaVerdict> evaluate,
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done
+    )
     {
         ArgumentNullException.ThrowIfNull(evaluate);
         ArgumentNullException.ThrowIfNull(done);
@@ -56,7 +60,14 @@ public sealed class SagaProposal
     /// <param name="input">The saga's input.</param>
     /// <param name="traceParent">The trace of the request; null for none.</param>
     /// <param name="done">Called once with the decision.</param>
-    public static SagaProposal Start(string id, SagaDefinition definition, bool isVersionFixed, JsonElement input, string? traceParent, Action<SagaVerdict> done)
+    public static SagaProposal Start(
+        string id,
+        SagaDefinition definition,
+        bool isVersionFixed,
+        JsonElement input,
+        string? traceParent,
+        Action<SagaVerdict> done
+    )
     {
         ArgumentNullException.ThrowIfNull(definition);
         return new(Evaluate, stamp: null, done) { Starts = definition };
@@ -64,47 +75,97 @@ public sealed class SagaProposal
         SagaVerdict Evaluate(SagaState? state, DateTimeOffset now)
         {
             if (state is null)
-                return new SagaVerdict.Row(new SagaEvent.Started(now, id, definition.Name, definition.Version, input) { TraceParent = traceParent });
-            return state.Definition.Name == definition.Name
+                return new SagaVerdict.Row(
+                    new SagaEvent.Started(now, id, definition.Name, definition.Version, input)
+                    {
+                        TraceParent = traceParent,
+                    }
+                );
+            return
+                state.Definition.Name == definition.Name
                 && (!isVersionFixed || state.Definition.Version == definition.Version)
                 && JsonElement.DeepEquals(state.Input, input)
                 ? new SagaVerdict.Already(IsRepeated: true)
-                : new SagaVerdict.Refused(Failure.NotApplied(
-                    ErrorCode.IdempotencyMismatch, $"saga {id} already exists with a different definition or input; it uses {state.Definition.Name} version {state.Definition.Version}"));
+                : new SagaVerdict.Refused(
+                    Failure.NotApplied(
+                        ErrorCode.IdempotencyMismatch,
+                        $"saga {id} already exists with a different definition or input; "
+                            + $"it uses {state.Definition.Name} version {state.Definition.Version}"
+                    )
+                );
         }
     }
 
     /// <summary>Asks the saga to turn back. Repeating it is not an error.</summary>
-    public static SagaProposal Cancel(string actor, string reason, IdempotencyStamp? stamp, Action<SagaVerdict> done) => Existing(stamp, done, (state, now) =>
-        state.End == SagaStatus.Compensated || state is { End: null, IsBackward: true } ? new SagaVerdict.Already(IsRepeated: false)
-        : SagaMachine.WhyNotCancel(state) is { } refused ? new SagaVerdict.Refused(refused)
-        : state.StuckIn is null ? new SagaVerdict.Row(new SagaEvent.CancelRequested(now, actor, reason))
-        : new SagaVerdict.Row(new SagaEvent.Operator(now, SagaOperatorAction.Compensate, null, actor, reason, default)));
+    public static SagaProposal Cancel(string actor, string reason, IdempotencyStamp? stamp, Action<SagaVerdict> done) =>
+        Existing(stamp, done, (state, now) => state.End == SagaStatus.Compensated
+            || state is { End: null, IsBackward: true }
+                ? new SagaVerdict.Already(IsRepeated: false)
+            : SagaMachine.WhyNotCancel(state) is { } refused ? new SagaVerdict.Refused(refused)
+            : state.StuckIn is null ? new SagaVerdict.Row(new SagaEvent.CancelRequested(now, actor, reason))
+            : new SagaVerdict.Row(
+                new SagaEvent.Operator(now, SagaOperatorAction.Compensate, null, actor, reason, default)
+            ));
 
-    /// <summary>Delivers a signal. Only the first one with a name counts; later ones change nothing and are not an error.</summary>
-    public static SagaProposal Signal(string name, JsonElement payload, IdempotencyStamp? stamp, Action<SagaVerdict> done) => Existing(stamp, done, (state, now) =>
-        state.Signals.ContainsKey(name) ? new SagaVerdict.Already(IsRepeated: false)
-        : state.End is { } end ? new SagaVerdict.Refused(Conflict($"saga {state.Id} has ended: {SagaJson.NameOf(end)}"))
-        : state.Signals.Count >= SagaLimits.MaxSignals ? new SagaVerdict.Refused(Conflict($"saga {state.Id} already has {SagaLimits.MaxSignals} signals, which is the limit"))
-        : state.IsLogFull ? new SagaVerdict.Refused(Conflict(SagaMachine.WhyLogFull(state)))
-        : new SagaVerdict.Row(new SagaEvent.SignalReceived(now, name, payload)));
+    /// <summary>
+    /// Delivers a signal. Only the first one with a name counts; later ones change nothing and are not an error.
+    /// </summary>
+    public static SagaProposal Signal(
+        string name,
+        JsonElement payload,
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done
+    ) => Existing(stamp, done, (state, now) => state.Signals.ContainsKey(name)
+                ? new SagaVerdict.Already(IsRepeated: false)
+            : state.End is { } end
+                ? new SagaVerdict.Refused(Conflict($"saga {state.Id} has ended: {SagaJson.NameOf(end)}"))
+            : state.Signals.Count >= SagaLimits.MaxSignals
+                ? new SagaVerdict.Refused(
+                    Conflict($"saga {state.Id} already has {SagaLimits.MaxSignals} signals, which is the limit")
+                )
+            : state.IsLogFull ? new SagaVerdict.Refused(Conflict(SagaMachine.WhyLogFull(state)))
+            : new SagaVerdict.Row(new SagaEvent.SignalReceived(now, name, payload)));
 
     /// <summary>Does what a person asks. Pausing a paused saga, or resuming one that runs, is not an error.</summary>
-    public static SagaProposal Operator(SagaOperatorAction action, string? step, string actor, string reason, JsonElement output, IdempotencyStamp? stamp, Action<SagaVerdict> done) =>
-        Existing(stamp, done, (state, now) =>
-            state.End is null && (action == SagaOperatorAction.Pause ? state.IsPaused : action == SagaOperatorAction.Resume && !state.IsPaused) ? new SagaVerdict.Already(IsRepeated: false)
+    public static SagaProposal Operator(
+        SagaOperatorAction action,
+        string? step,
+        string actor,
+        string reason,
+        JsonElement output,
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done
+    ) => Existing(stamp, done, (state, now) => state.End is null
+            && (
+                action == SagaOperatorAction.Pause
+                    ? state.IsPaused
+                    : action == SagaOperatorAction.Resume && !state.IsPaused
+            )
+                ? new SagaVerdict.Already(IsRepeated: false)
             : SagaMachine.WhyNot(state, action, step) is { } refused ? new SagaVerdict.Refused(refused)
             : new SagaVerdict.Row(new SagaEvent.Operator(now, action, step, actor, reason, output)));
 
     /// <summary>Waits until the saga's log has been read.</summary>
-    public static SagaProposal Look(Action<SagaVerdict> done) => Existing(stamp: null, done, (_, _) => new SagaVerdict.Already(IsRepeated: false));
+    public static SagaProposal Look(Action<SagaVerdict> done) =>
+        Existing(stamp: null, done, (_, _) => new SagaVerdict.Already(IsRepeated: false));
 
     internal SagaVerdict Evaluate(SagaState? state, DateTimeOffset now) => _evaluate(state, now);
 
     internal void Complete(SagaVerdict verdict) => _done(verdict);
 
-    private static SagaProposal Existing(IdempotencyStamp? stamp, Action<SagaVerdict> done, Func<SagaState, DateTimeOffset, SagaVerdict> evaluate) => new(
-        (state, now) => state is null ? new SagaVerdict.Refused(Failure.NotApplied(ErrorCode.SagaNotFound, "there is no such saga")) : evaluate(state, now), stamp, done);
+    private static SagaProposal Existing(
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done,
+        Func<SagaState, DateTimeOffset, SagaVerdict> evaluate
+    ) =>
+        new(
+            (state, now) =>
+                state is null
+                    ? new SagaVerdict.Refused(Failure.NotApplied(ErrorCode.SagaNotFound, "there is no such saga"))
+                    : evaluate(state, now),
+            stamp,
+            done
+        );
 
     private static Failure Conflict(string why) => Failure.NotApplied(ErrorCode.SagaStateConflict, why);
 }

@@ -4,12 +4,14 @@ using System.Text.Json;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// The state of a saga, computed from its log. Immutable: <see cref="Apply(SagaEvent)"/> returns the next state. Activations that have read the same rows have
-/// the same state.
+/// The state of a saga, computed from its log. Immutable: <see cref="Apply(SagaEvent)"/> returns the next state.
+/// Activations that have read the same rows have the same state.
 /// </summary>
 public sealed record SagaState
 {
-    private const string FailoverReason = "a forced failover may have lost the last rows of its log, whose calls were made; check its services, then resume it";
+    private const string FailoverReason =
+        "a forced failover may have lost the last rows of its log, whose calls were made; "
+        + "check its services, then resume it";
 
     private SagaState(SagaDefinition definition, SagaEvent.Started started)
     {
@@ -43,7 +45,8 @@ public sealed record SagaState
     public ImmutableArray<SagaStepState> Steps { get; private init; }
 
     /// <summary>The payloads of the received signals.</summary>
-    public ImmutableDictionary<string, JsonElement> Signals { get; private init; } = ImmutableDictionary<string, JsonElement>.Empty;
+    public ImmutableDictionary<string, JsonElement> Signals { get; private init; } =
+        ImmutableDictionary<string, JsonElement>.Empty;
 
     /// <summary>Whether the saga has turned back.</summary>
     public bool IsBackward { get; private init; }
@@ -57,7 +60,9 @@ public sealed record SagaState
     /// <summary>Who paused the saga and why; null if it is not paused.</summary>
     public string? PauseReason { get; private init; }
 
-    /// <summary>Whether a forced failover has paused the saga. It then shows as stuck, and not even its deadline moves it.</summary>
+    /// <summary>
+    /// Whether a forced failover has paused the saga. It then shows as stuck, and not even its deadline moves it.
+    /// </summary>
     public bool IsHeld { get; private init; }
 
     /// <summary>Whether the deadline has passed.</summary>
@@ -76,10 +81,14 @@ public sealed record SagaState
     public SagaStatus? End { get; private init; }
 
     /// <summary>Whether every possible effect can still be undone.</summary>
-    public bool CanTurnBack => !IsPastPivot && (Definition.Pivot is not (>= 0 and var pivot)
-        || Steps[pivot].Status is SagaStepStatus.NotStarted or SagaStepStatus.Rejected
-        || (Steps[pivot].Status == SagaStepStatus.Scheduled && Steps[pivot].Step.Compensation is not null)
-        || IsBackward);
+    public bool CanTurnBack =>
+        !IsPastPivot
+        && (
+            Definition.Pivot is not (>= 0 and var pivot)
+            || Steps[pivot].Status is SagaStepStatus.NotStarted or SagaStepStatus.Rejected
+            || (Steps[pivot].Status == SagaStepStatus.Scheduled && Steps[pivot].Step.Compensation is not null)
+            || IsBackward
+        );
 
     /// <summary>Whether the log has reached its limit. The saga then starts nothing new.</summary>
     public bool IsLogFull => Rows >= SagaLimits.MaxLogRows;
@@ -100,7 +109,8 @@ public sealed record SagaState
     }
 
     /// <summary>Returns the output of a step; undefined if there is none yet.</summary>
-    public JsonElement OutputOf(string step) => Steps.FirstOrDefault(state => state.Step.Name == step)?.Output ?? default;
+    public JsonElement OutputOf(string step) =>
+        Steps.FirstOrDefault(state => state.Step.Name == step)?.Output ?? default;
 
     /// <summary>Returns the payload of a signal; undefined if it has not arrived.</summary>
     public JsonElement PayloadOf(string signal) => Signals.GetValueOrDefault(signal);
@@ -108,7 +118,8 @@ public sealed record SagaState
     /// <summary>Returns a step.</summary>
     /// <exception cref="InvalidDataException">The definition has no such step.</exception>
     public SagaStepState Find(string step) =>
-        Steps.FirstOrDefault(state => state.Step.Name == step) ?? throw new InvalidDataException($"saga {Id} has no step '{step}'");
+        Steps.FirstOrDefault(state => state.Step.Name == step)
+        ?? throw new InvalidDataException($"saga {Id} has no step '{step}'");
 
     /// <summary>Returns the status to show to people.</summary>
     /// <param name="now">Distinguishes a running attempt from one that is not due yet.</param>
@@ -121,11 +132,18 @@ public sealed record SagaState
         if (IsBackward)
             return SagaStatus.Compensating;
         if (Steps.All(step => step.Status == SagaStepStatus.NotStarted))
-            return Steps[0].Step.WaitFor is { } first && !Signals.ContainsKey(first) ? SagaStatus.Waiting : SagaStatus.Pending;
+            return Steps[0].Step.WaitFor is { } first && !Signals.ContainsKey(first)
+                ? SagaStatus.Waiting
+                : SagaStatus.Pending;
         var active = Steps.Where(step => step.Status == SagaStepStatus.Scheduled).ToList();
-        return active.Count > 0 ? active.TrueForAll(step => step.RetryAt > now) ? SagaStatus.Waiting : SagaStatus.Running
-            : Steps.FirstOrDefault(step => step.Status == SagaStepStatus.NotStarted) is { Step.WaitFor: { } signal } && !Signals.ContainsKey(signal) ? SagaStatus.Waiting
-            : SagaStatus.Running;
+        return active.Count > 0
+            ? active.TrueForAll(step => step.RetryAt > now)
+                ? SagaStatus.Waiting
+                : SagaStatus.Running
+            : Steps.FirstOrDefault(step => step.Status == SagaStepStatus.NotStarted) is { Step.WaitFor: { } signal }
+            && !Signals.ContainsKey(signal)
+                ? SagaStatus.Waiting
+                : SagaStatus.Running;
     }
 
     /// <summary>Returns the state after one more row.</summary>
@@ -137,23 +155,73 @@ public sealed record SagaState
             throw new InvalidDataException($"saga {Id} has ended, but its log continues with {row.GetType().Name}");
         var next = row switch
         {
-            SagaEvent.StepScheduled scheduled => With(scheduled.Step, step => step with { Status = SagaStepStatus.Scheduled, Input = scheduled.Input }),
-            SagaEvent.AttemptFailed failed => With(failed.Step, step => step with
-            {
-                Failed = failed.Attempt,
-                RetryAt = failed.RetryAt,
-                IsExhausted = failed.IsExhausted,
-                Reason = failed.Reason,
-            }).TurnedBackIfExhausted(failed),
-            SagaEvent.StepCompleted completed => With(completed.Step, step => step with { Status = SagaStepStatus.Completed, Output = completed.Output, Reason = null }).Unstuck(completed.Step),
-            SagaEvent.StepRejected rejected => With(rejected.Step, step => step with { Status = SagaStepStatus.Rejected, Reason = rejected.Reason, IsRefusalOpen = IsConflict(rejected.Reason) })
+            SagaEvent.StepScheduled scheduled => With(scheduled.Step, step =>
+                step with
+                {
+                    Status = SagaStepStatus.Scheduled,
+                    Input = scheduled.Input,
+                }
+            ),
+            SagaEvent.AttemptFailed failed => With(failed.Step, step =>
+                    step with
+                    {
+                        Failed = failed.Attempt,
+                        RetryAt = failed.RetryAt,
+                        IsExhausted = failed.IsExhausted,
+                        Reason = failed.Reason,
+                    }
+                )
+                .TurnedBackIfExhausted(failed),
+            SagaEvent.StepCompleted completed => With(completed.Step, step =>
+                    step with
+                    {
+                        Status = SagaStepStatus.Completed,
+                        Output = completed.Output,
+                        Reason = null,
+                    }
+                )
+                .Unstuck(completed.Step),
+            SagaEvent.StepRejected rejected => With(rejected.Step, step =>
+                    step with
+                    {
+                        Status = SagaStepStatus.Rejected,
+                        Reason = rejected.Reason,
+                        IsRefusalOpen = IsConflict(rejected.Reason),
+                    }
+                )
                 .TurnedBack($"{rejected.Step} was rejected: {rejected.Reason}"),
-            SagaEvent.UndoScheduled undo => With(undo.Step, step => step with { Status = SagaStepStatus.Undoing, Failed = 0, RetryAt = default, IsExhausted = false, Reason = null }),
-            SagaEvent.UndoCompleted undone => With(undone.Step, step => step with { Status = SagaStepStatus.Undone, Reason = null }).Unstuck(undone.Step),
+            SagaEvent.UndoScheduled undo => With(undo.Step, step =>
+                step with
+                {
+                    Status = SagaStepStatus.Undoing,
+                    Failed = 0,
+                    RetryAt = default,
+                    IsExhausted = false,
+                    Reason = null,
+                }
+            ),
+            SagaEvent.UndoCompleted undone => With(undone.Step, step =>
+                    step with
+                    {
+                        Status = SagaStepStatus.Undone,
+                        Reason = null,
+                    }
+                )
+                .Unstuck(undone.Step),
             SagaEvent.PivotPassed => this with { IsPastPivot = true },
-            SagaEvent.SignalReceived signal => Signals.ContainsKey(signal.Name) ? this : this with { Signals = Signals.Add(signal.Name, signal.Payload) },
+            SagaEvent.SignalReceived signal => Signals.ContainsKey(signal.Name)
+                ? this
+                : this with
+                {
+                    Signals = Signals.Add(signal.Name, signal.Payload),
+                },
             SagaEvent.CancelRequested cancel => TurnedBack(By("cancelled", cancel.Actor, cancel.Reason)),
-            SagaEvent.DeadlinePassed => CanTurnBack ? (this with { IsOverdue = true }).TurnedBack("the deadline has passed") : this with { IsOverdue = true },
+            SagaEvent.DeadlinePassed => CanTurnBack
+                ? (this with { IsOverdue = true }).TurnedBack("the deadline has passed")
+                : this with
+                {
+                    IsOverdue = true,
+                },
             SagaEvent.Stuck stuck => this with { StuckIn = stuck.Step, StuckReason = stuck.Reason },
             SagaEvent.FailedOver => this with { IsHeld = true, IsPaused = true, PauseReason = FailoverReason },
             SagaEvent.Operator intervened => Apply(intervened),
@@ -174,10 +242,17 @@ public sealed record SagaState
         if (IsLogFull)
             return SagaMachine.WhyLogFull(this);
         if (StuckIn is { } stuck)
-            return $"{stuck}: {(Find(stuck) is { Status: not SagaStepStatus.Rejected, Reason: { } last } ? last : StuckReason)}";
-        if (Steps.FirstOrDefault(step => step.RetryAt > now && step.Status == (IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled)) is { } retried)
+            return $"{stuck}: "
+                + $"{(Find(stuck) is { Status: not SagaStepStatus.Rejected, Reason: { } last } ? last : StuckReason)}";
+        if (
+            Steps.FirstOrDefault(step =>
+                step.RetryAt > now && step.Status == (IsBackward ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled)
+            ) is
+            { } retried
+        )
             return $"{retried.Step.Name} failed {retried.Failed} times: {retried.Reason}";
-        return !IsBackward
+        return
+            !IsBackward
             && Steps.FirstOrDefault(step => step.Status is SagaStepStatus.NotStarted or SagaStepStatus.Scheduled)
                 is { Status: SagaStepStatus.NotStarted, Step.WaitFor: { } signal }
             && !Signals.ContainsKey(signal)
@@ -185,21 +260,54 @@ public sealed record SagaState
             : Reason;
     }
 
-    private static SagaState Begin(SagaDefinition definition, SagaEvent row) => row is SagaEvent.Started started
-        ? new SagaState(definition, started) { UpdatedAt = started.At }
-        : throw new InvalidDataException($"a saga's log begins with {row.GetType().Name}");
+    private static SagaState Begin(SagaDefinition definition, SagaEvent row) =>
+        row is SagaEvent.Started started
+            ? new SagaState(definition, started) { UpdatedAt = started.At }
+            : throw new InvalidDataException($"a saga's log begins with {row.GetType().Name}");
 
-    private SagaState Apply(SagaEvent.Operator row) => row.Action switch
-    {
-        SagaOperatorAction.Pause => this with { IsPaused = true, PauseReason = By("paused", row.Actor, row.Reason) },
-        SagaOperatorAction.Resume => this with { IsHeld = false, IsPaused = false, PauseReason = null },
-        SagaOperatorAction.Retry => With(row.Step!, step => step with { Failed = 0, RetryAt = default, IsExhausted = false }).Unstuck(row.Step!),
-        SagaOperatorAction.Skip => With(row.Step!, step => step with { Status = SagaStepStatus.Skipped, Output = row.Output, Reason = row.Reason }).Unstuck(row.Step!),
-        SagaOperatorAction.MarkUndone => With(row.Step!, step => step with { Status = SagaStepStatus.Undone, Reason = row.Reason }).Unstuck(row.Step!),
-        SagaOperatorAction.Compensate => TurnedBack(By("turned back", row.Actor, row.Reason)),
-        SagaOperatorAction.Close => this with { End = SagaStatus.ClosedManually, Reason = By("closed", row.Actor, row.Reason) },
-        _ => throw new InvalidDataException($"unknown action {row.Action} in the log of saga {Id}"),
-    };
+    private SagaState Apply(SagaEvent.Operator row) =>
+        row.Action switch
+        {
+            SagaOperatorAction.Pause => this with
+            {
+                IsPaused = true,
+                PauseReason = By("paused", row.Actor, row.Reason),
+            },
+            SagaOperatorAction.Resume => this with { IsHeld = false, IsPaused = false, PauseReason = null },
+            SagaOperatorAction.Retry => With(row.Step!, step =>
+                    step with
+                    {
+                        Failed = 0,
+                        RetryAt = default,
+                        IsExhausted = false,
+                    }
+                )
+                .Unstuck(row.Step!),
+            SagaOperatorAction.Skip => With(row.Step!, step =>
+                    step with
+                    {
+                        Status = SagaStepStatus.Skipped,
+                        Output = row.Output,
+                        Reason = row.Reason,
+                    }
+                )
+                .Unstuck(row.Step!),
+            SagaOperatorAction.MarkUndone => With(row.Step!, step =>
+                    step with
+                    {
+                        Status = SagaStepStatus.Undone,
+                        Reason = row.Reason,
+                    }
+                )
+                .Unstuck(row.Step!),
+            SagaOperatorAction.Compensate => TurnedBack(By("turned back", row.Actor, row.Reason)),
+            SagaOperatorAction.Close => this with
+            {
+                End = SagaStatus.ClosedManually,
+                Reason = By("closed", row.Actor, row.Reason),
+            },
+            _ => throw new InvalidDataException($"unknown action {row.Action} in the log of saga {Id}"),
+        };
 
     private SagaState With(string name, Func<SagaStepState, SagaStepState> change)
     {
@@ -208,23 +316,32 @@ public sealed record SagaState
     }
 
     /// <summary>
-    /// Before the pivot, a saga turns back when a step has used all of its attempts. That step's own compensation comes first, because its outcome is unknown.
+    /// Before the pivot, a saga turns back when a step has used all of its attempts. That step's own compensation comes
+    /// first, because its outcome is unknown.
     /// </summary>
     private SagaState TurnedBackIfExhausted(SagaEvent.AttemptFailed failed)
     {
         var step = Find(failed.Step).Step;
-        return failed is { IsExhausted: true, IsUndo: false, IsBug: false } && step.Compensation is not null && !IsPastPivot
+        return
+            failed is { IsExhausted: true, IsUndo: false, IsBug: false }
+            && step.Compensation is not null
+            && !IsPastPivot
             ? TurnedBack($"{failed.Step} failed {failed.Attempt} times: {failed.Reason}")
             : this;
     }
 
     /// <summary>A saga that was stuck going forward is no longer stuck when it turns back.</summary>
-    private SagaState TurnedBack(string reason) => IsBackward ? this : this with { IsBackward = true, Reason = reason, StuckIn = null, StuckReason = null };
+    private SagaState TurnedBack(string reason) =>
+        IsBackward ? this : this with { IsBackward = true, Reason = reason, StuckIn = null, StuckReason = null };
 
-    /// <summary>Releases up to 1969709 stored such a reason if an HTTP service answered 409. Newer releases never write it.</summary>
-    private static bool IsConflict(string reason) => reason == "answered 409" || reason.StartsWith("409: ", StringComparison.Ordinal);
+    /// <summary>
+    /// Releases up to 1969709 stored such a reason if an HTTP service answered 409. Newer releases never write it.
+    /// </summary>
+    private static bool IsConflict(string reason) =>
+        reason == "answered 409" || reason.StartsWith("409: ", StringComparison.Ordinal);
 
     private SagaState Unstuck(string step) => StuckIn == step ? this with { StuckIn = null, StuckReason = null } : this;
 
-    private static string By(string what, string actor, string reason) => reason.Length == 0 ? $"{what} by {actor}" : $"{what} by {actor}: {reason}";
+    private static string By(string what, string actor, string reason) =>
+        reason.Length == 0 ? $"{what} by {actor}" : $"{what} by {actor}: {reason}";
 }

@@ -15,7 +15,10 @@ public enum SagaStatus
     /// <summary>Undoing its steps.</summary>
     Compensating,
 
-    /// <summary>A step after the pivot keeps failing, or a step can never succeed as it is defined. The saga tries it again at long intervals.</summary>
+    /// <summary>
+    /// A step after the pivot keeps failing, or a step can never succeed as it is defined. The saga tries it again at
+    /// long intervals.
+    /// </summary>
     StuckForward,
 
     /// <summary>A compensation keeps failing. The saga tries it again at long intervals.</summary>

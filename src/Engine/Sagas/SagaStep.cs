@@ -9,41 +9,60 @@ public enum SagaStepKind
     /// <summary>The step has a compensation.</summary>
     Compensatable,
 
-    /// <summary>The point of no return. Once it is completed, the saga only goes forward. A definition has at most one.</summary>
+    /// <summary>
+    /// The point of no return. Once it is completed, the saga only goes forward. A definition has at most one.
+    /// </summary>
     Pivot,
 
     /// <summary>Comes after the pivot, and is repeated until it succeeds.</summary>
     Retriable,
 }
 
-/// <summary>When failed attempts are repeated: exponential backoff with full jitter, and a limit for each direction.</summary>
+/// <summary>
+/// When failed attempts are repeated: exponential backoff with full jitter, and a limit for each direction.
+/// </summary>
 /// <param name="FirstPause">The upper bound of the first pause.</param>
 /// <param name="Factor">The growth of the bound, at least 1.</param>
 /// <param name="LongestPause">The maximum of the bound.</param>
 /// <param name="ForwardAttempts">The attempts of the step.</param>
 /// <param name="BackwardAttempts">The attempts of its compensation.</param>
-public sealed record SagaRetry(TimeSpan FirstPause, double Factor, TimeSpan LongestPause, int ForwardAttempts, int BackwardAttempts)
+public sealed record SagaRetry(
+    TimeSpan FirstPause,
+    double Factor,
+    TimeSpan LongestPause,
+    int ForwardAttempts,
+    int BackwardAttempts
+)
 {
     /// <summary>200 ms, doubled up to 30 s; 8 attempts forward and 20 backward.</summary>
     public static readonly SagaRetry Default = new(TimeSpan.FromMilliseconds(200), 2, TimeSpan.FromSeconds(30), 8, 20);
 
-    /// <summary>Returns the pause after a failed attempt: uniform between zero and the bound (Brooker, "Exponential Backoff And Jitter", 2015).</summary>
+    /// <summary>
+    /// Returns the pause after a failed attempt: uniform between zero and the bound (Brooker, "Exponential Backoff And
+    /// Jitter", 2015).
+    /// </summary>
     /// <param name="failed">The number of failed attempts, at least 1.</param>
     /// <param name="jitter">Uniform in [0, 1).</param>
-    public TimeSpan PauseAfter(int failed, double jitter) => new Backoff(FirstPause, LongestPause, Factor).After(failed) * jitter;
+    public TimeSpan PauseAfter(int failed, double jitter) =>
+        new Backoff(FirstPause, LongestPause, Factor).After(failed) * jitter;
 }
 
 /// <summary>A step of a definition.</summary>
 /// <param name="Name">The step's name, unique in the definition.</param>
 /// <param name="Service">The service that carries out the step.</param>
 /// <param name="Action">The service's action.</param>
-/// <param name="Compensation">The service's action that undoes the step; null for none. Every compensatable step has one.</param>
+/// <param name="Compensation">
+/// The service's action that undoes the step; null for none. Every compensatable step has one.
+/// </param>
 /// <param name="Kind">Whether and how the step can be undone.</param>
 /// <param name="Group">Neighbouring steps with the same group run in parallel; null for a step that runs alone.</param>
 /// <param name="Timeout">How long an attempt may take before its outcome counts as unknown.</param>
 /// <param name="Retry">When failed attempts are repeated.</param>
 /// <param name="WaitFor">The signal that the step waits for; null for none.</param>
-/// <param name="Input">The template of the service's input (<see cref="SagaTemplate"/>). If it is undefined, <see cref="DefaultInput"/> is used.</param>
+/// <param name="Input">
+/// The template of the service's input (<see cref="SagaTemplate"/>). If it is undefined, <see cref="DefaultInput"/> is
+/// used.
+/// </param>
 public sealed record SagaStep(
     string Name,
     string Service,
@@ -54,13 +73,17 @@ public sealed record SagaStep(
     TimeSpan Timeout,
     SagaRetry Retry,
     string? WaitFor,
-    JsonElement Input)
+    JsonElement Input
+)
 {
     /// <summary>
-    /// Builds the service's input if <see cref="Input"/> is undefined; null for the saga's unchanged input. It comes from the service and is not part of the
-    /// definition.
+    /// Builds the service's input if <see cref="Input"/> is undefined; null for the saga's unchanged input. It comes
+    /// from the service and is not part of the definition.
     /// </summary>
     public Func<SagaState, JsonElement>? DefaultInput { get; init; }
 
-    internal JsonElement InputFor(SagaState saga) => Input.ValueKind == JsonValueKind.Undefined && DefaultInput is { } make ? make(saga) : SagaTemplate.Fill(Input, saga);
+    internal JsonElement InputFor(SagaState saga) =>
+        Input.ValueKind == JsonValueKind.Undefined && DefaultInput is { } make
+            ? make(saga)
+            : SagaTemplate.Fill(Input, saga);
 }

@@ -21,23 +21,27 @@ public sealed record SagaStepState(SagaStep Step)
     /// <summary>The step is not tried again before this time.</summary>
     public DateTimeOffset RetryAt { get; init; }
 
-    /// <summary>Whether all attempts in the present direction are used. Further attempts follow at long intervals.</summary>
+    /// <summary>
+    /// Whether all attempts in the present direction are used. Further attempts follow at long intervals.
+    /// </summary>
     public bool IsExhausted { get; init; }
 
     /// <summary>Why the last attempt failed or was refused; otherwise null.</summary>
     public string? Reason { get; init; }
 
     /// <summary>
-    /// Whether an HTTP service answered 409, which releases up to 1969709 logged as a refusal. But 409 may mean that an earlier call is still being processed,
-    /// so the effect may exist or still appear.
+    /// Whether an HTTP service answered 409, which releases up to 1969709 logged as a refusal. But 409 may mean that an
+    /// earlier call is still being processed, so the effect may exist or still appear.
     /// </summary>
     public bool IsRefusalOpen { get; init; }
 
     /// <summary>
-    /// Whether the step may have an effect that must be undone when the saga turns back. This includes a step that a person skipped after it was scheduled,
-    /// because the call may have had its effect. A step that was skipped earlier was never called.
+    /// Whether the step may have an effect that must be undone when the saga turns back. This includes a step that a
+    /// person skipped after it was scheduled, because the call may have had its effect. A step that was skipped earlier
+    /// was never called.
     /// </summary>
-    public bool HasObligation => Status is SagaStepStatus.Scheduled or SagaStepStatus.Completed or SagaStepStatus.Undoing
+    public bool HasObligation =>
+        Status is SagaStepStatus.Scheduled or SagaStepStatus.Completed or SagaStepStatus.Undoing
         || (Status == SagaStepStatus.Skipped && Input.ValueKind != JsonValueKind.Undefined)
         || (Status == SagaStepStatus.Rejected && IsRefusalOpen);
 }

@@ -4,9 +4,10 @@ using System.Text.Json.Nodes;
 namespace GrainDb.Engine.Sagas;
 
 /// <summary>
-/// Builds a step's input from a template: any JSON, in which a string that begins with <c>$.</c> is replaced by a value of the saga. <c>$.id</c>,
-/// <c>$.input.…</c>, <c>$.steps.{name}.…</c> (the output of an earlier step) and <c>$.signals.{name}.…</c> are possible. <c>$$</c> at the beginning stands for
-/// a single <c>$</c>. Missing values become null.
+/// Builds a step's input from a template: any JSON, in which a string that begins with <c>$.</c> is replaced by a value
+/// of the saga. <c>$.id</c>, <c>$.input.…</c>, <c>$.steps.{name}.…</c> (the output of an earlier step) and
+/// <c>$.signals.{name}.…</c> are possible. <c>$$</c> at the beginning stands for a single <c>$</c>. Missing values
+/// become null.
 /// </summary>
 public static class SagaTemplate
 {
@@ -65,32 +66,40 @@ public static class SagaTemplate
         }
     }
 
-    private static int CountReferences(JsonElement element) => element.ValueKind switch
-    {
-        JsonValueKind.Object => element.EnumerateObject().Sum(member => CountReferences(member.Value)),
-        JsonValueKind.Array => element.EnumerateArray().Sum(CountReferences),
-        JsonValueKind.String => PathOf(element.GetString()!) is null ? 0 : 1,
-        _ => 0,
-    };
+    private static int CountReferences(JsonElement element) =>
+        element.ValueKind switch
+        {
+            JsonValueKind.Object => element.EnumerateObject().Sum(member => CountReferences(member.Value)),
+            JsonValueKind.Array => element.EnumerateArray().Sum(CountReferences),
+            JsonValueKind.String => PathOf(element.GetString()!) is null ? 0 : 1,
+            _ => 0,
+        };
 
-    private static string? FindProblem(string[] path, HashSet<string> known) => path switch
-    {
-        ["id"] or ["input", ..] or ["signals", _, ..] => null,
-        ["steps", var step, ..] => known.Contains(step) ? null : $"'{step}' is not an earlier step",
-        _ => $"'$.{string.Join('.', path)}' is unknown; use $.id, $.input, $.steps.{{name}} or $.signals.{{name}}",
-    };
+    private static string? FindProblem(string[] path, HashSet<string> known) =>
+        path switch
+        {
+            ["id"] or ["input", ..] or ["signals", _, ..] => null,
+            ["steps", var step, ..] => known.Contains(step) ? null : $"'{step}' is not an earlier step",
+            _ => $"'$.{string.Join('.', path)}' is unknown; use $.id, $.input, $.steps.{{name}} or $.signals.{{name}}",
+        };
 
-    private static string[]? PathOf(string text) => text.StartsWith("$.", StringComparison.Ordinal) ? text[2..].Split('.') : null;
+    private static string[]? PathOf(string text) =>
+        text.StartsWith("$.", StringComparison.Ordinal) ? text[2..].Split('.') : null;
 
-    private static JsonNode? Fill(JsonElement element, Func<string[], JsonElement> resolve) => element.ValueKind switch
-    {
-        JsonValueKind.Object => new JsonObject(element.EnumerateObject().Select(member => KeyValuePair.Create(member.Name, Fill(member.Value, resolve)))),
-        JsonValueKind.Array => new JsonArray([.. element.EnumerateArray().Select(item => Fill(item, resolve))]),
-        JsonValueKind.String when element.GetString() is { } text => PathOf(text) is { } path
-            ? ToNode(resolve(path))
-            : JsonValue.Create(text.StartsWith("$$", StringComparison.Ordinal) ? text[1..] : text),
-        _ => ToNode(element),
-    };
+    private static JsonNode? Fill(JsonElement element, Func<string[], JsonElement> resolve) =>
+        element.ValueKind switch
+        {
+            JsonValueKind.Object => new JsonObject(
+                element
+                    .EnumerateObject()
+                    .Select(member => KeyValuePair.Create(member.Name, Fill(member.Value, resolve)))
+            ),
+            JsonValueKind.Array => new JsonArray([.. element.EnumerateArray().Select(item => Fill(item, resolve))]),
+            JsonValueKind.String when element.GetString() is { } text => PathOf(text) is { } path
+                ? ToNode(resolve(path))
+                : JsonValue.Create(text.StartsWith("$$", StringComparison.Ordinal) ? text[1..] : text),
+            _ => ToNode(element),
+        };
 
     private static JsonElement Resolve(string[] path, SagaState state)
     {
@@ -112,5 +121,7 @@ public static class SagaTemplate
     }
 
     private static JsonNode? ToNode(JsonElement element) =>
-        element.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : JsonNode.Parse(element.GetRawText());
+        element.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null
+            ? null
+            : JsonNode.Parse(element.GetRawText());
 }

@@ -3,8 +3,8 @@ using System.Collections;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// A queue that can be captured cheaply, whatever its length. Entries never change, so a capture shares the queue's chunks. The owner synchronizes. Captures
-/// are thread-safe.
+/// A queue that can be captured cheaply, whatever its length. Entries never change, so a capture shares the queue's
+/// chunks. The owner synchronizes. Captures are thread-safe.
 /// </summary>
 internal sealed class ChunkQueue<T>
 {

@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// The configurations in one replica's log. A configuration takes effect when its record is appended, even before the commit. If the record is truncated, the
-/// previous one applies again. The owner synchronizes.
+/// The configurations in one replica's log. A configuration takes effect when its record is appended, even before the
+/// commit. If the record is truncated, the previous one applies again. The owner synchronizes.
 /// </summary>
 internal sealed class ConfigurationLog(RangeConfiguration initial)
 {

@@ -16,8 +16,8 @@ internal record StoredResult(IdempotencyStamp Stamp, Timestamp Version, bool Exi
 }
 
 /// <summary>
-/// Results by the clients' idempotency keys. They stay for <see cref="TransactionLimits.IdempotencyRetention"/>. If their count or size exceeds its limit, the
-/// oldest are removed earlier. Not thread-safe.
+/// Results by the clients' idempotency keys. They stay for <see cref="TransactionLimits.IdempotencyRetention"/>. If
+/// their count or size exceeds its limit, the oldest are removed earlier. Not thread-safe.
 /// </summary>
 internal sealed class IdempotencyMemory<T>
     where T : StoredResult
@@ -35,7 +35,10 @@ internal sealed class IdempotencyMemory<T>
         _entries[result.Stamp.Key] = result;
         _queue.Enqueue(result);
         _bytes += result.Bytes;
-        while (_queue.Count > TransactionLimits.MaxIdempotencyRecordsPerRange || (_queue.Count > 1 && _bytes > TransactionMemory.MaxIdempotencyBytesPerRange))
+        while (
+            _queue.Count > TransactionLimits.MaxIdempotencyRecordsPerRange
+            || (_queue.Count > 1 && _bytes > TransactionMemory.MaxIdempotencyBytesPerRange)
+        )
             Forget();
     }
 

@@ -5,13 +5,16 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// The prepared transactions of a range, found by the keys that they write (at most one transaction per key) and by their locks. They are not in the version
-/// chains, because none of their writes is a version yet. The owner synchronizes.
+/// The prepared transactions of a range, found by the keys that they write (at most one transaction per key) and by
+/// their locks. They are not in the version chains, because none of their writes is a version yet. The owner
+/// synchronizes.
 /// </summary>
 internal sealed class IntentTable
 {
     private readonly Dictionary<TransactionId, PreparedTransaction> _transactions = [];
-    private readonly SortedSet<PreparedTransaction> _byAge = new(Comparer<PreparedTransaction>.Create((left, right) => left.Prepared.CompareTo(right.Prepared)));
+    private readonly SortedSet<PreparedTransaction> _byAge = new(
+        Comparer<PreparedTransaction>.Create((left, right) => left.Prepared.CompareTo(right.Prepared))
+    );
     private readonly Dictionary<ReadOnlyMemory<byte>, PreparedTransaction> _writers = new(KeyComparer.Instance);
     private readonly SortedSet<Bound> _writtenKeys = new(Comparer<Bound>.Create(Bound.Compare));
     private readonly Dictionary<ReadOnlyMemory<byte>, List<PreparedTransaction>> _lockers = new(KeyComparer.Instance);
@@ -21,7 +24,9 @@ internal sealed class IntentTable
     private readonly record struct Bound(ReadOnlyMemory<byte> Key, bool IsEnd)
     {
         public static int Compare(Bound left, Bound right) =>
-            left.IsEnd || right.IsEnd ? left.IsEnd.CompareTo(right.IsEnd) : left.Key.Span.SequenceCompareTo(right.Key.Span);
+            left.IsEnd || right.IsEnd
+                ? left.IsEnd.CompareTo(right.IsEnd)
+                : left.Key.Span.SequenceCompareTo(right.Key.Span);
     }
 
     public int Count => _transactions.Count;
@@ -31,7 +36,10 @@ internal sealed class IntentTable
 
     public IReadOnlyCollection<PreparedTransaction> ByAge => _byAge;
 
-    /// <summary>The prepare timestamp of the oldest transaction. Nothing from this timestamp on is final. Null if nothing is prepared.</summary>
+    /// <summary>
+    /// The prepare timestamp of the oldest transaction. Nothing from this timestamp on is final. Null if nothing is
+    /// prepared.
+    /// </summary>
     public Timestamp? Oldest => _byAge.Min?.Prepared;
 
     public PreparedTransaction? Find(TransactionId id) => _transactions.GetValueOrDefault(id);
@@ -39,7 +47,9 @@ internal sealed class IntentTable
     /// <summary>Returns the transaction that will store a result under an idempotency key.</summary>
     public PreparedTransaction? FindStamp(string key) => _stamps.GetValueOrDefault(key);
 
-    /// <exception cref="InvalidDataException">The transaction conflicts with a prepared one. No leader writes such a log.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The transaction conflicts with a prepared one. No leader writes such a log.
+    /// </exception>
     public void Add(PreparedTransaction transaction)
     {
         if (!_transactions.TryAdd(transaction.Id, transaction))
@@ -50,7 +60,9 @@ internal sealed class IntentTable
         foreach (var write in transaction.Writes)
         {
             if (!_writers.TryAdd(write.Key, transaction))
-                throw new InvalidDataException($"two transactions, {transaction.Id} and {_writers[write.Key].Id}, have an intent on one key");
+                throw new InvalidDataException(
+                    $"two transactions, {transaction.Id} and {_writers[write.Key].Id}, have an intent on one key"
+                );
             _writtenKeys.Add(new(write.Key, IsEnd: false));
         }
 
@@ -110,7 +122,10 @@ internal sealed class IntentTable
     public PreparedTransaction? WriterOf(ReadOnlyMemory<byte> key) => _writers.GetValueOrDefault(key);
 
     /// <summary>Returns the intents in an interval, ordered by key.</summary>
-    public IEnumerable<(ReadOnlyMemory<byte> Key, PreparedTransaction Writer)> WritersIn(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte>? end)
+    public IEnumerable<(ReadOnlyMemory<byte> Key, PreparedTransaction Writer)> WritersIn(
+        ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte>? end
+    )
     {
         if (_writtenKeys.Count == 0 || (end is { } bound && start.Span.SequenceCompareTo(bound.Span) >= 0))
             yield break;

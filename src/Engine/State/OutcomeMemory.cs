@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.State;
 
-/// <summary>The outcomes of transactions. Each is kept until a timestamp. If there are too many, the oldest are removed early. The owner synchronizes.</summary>
+/// <summary>
+/// The outcomes of transactions. Each is kept until a timestamp. If there are too many, the oldest are removed early.
+/// The owner synchronizes.
+/// </summary>
 /// <param name="maxCount">The most outcomes.</param>
 internal sealed class OutcomeMemory(int maxCount)
 {
@@ -12,8 +15,8 @@ internal sealed class OutcomeMemory(int maxCount)
     private Timestamp _removedUpTo;
 
     /// <summary>
-    /// The latest beginning of a transaction whose outcome was removed early; zero if none was. If such an outcome is missing for a transaction that began up
-    /// to this time, the transaction may still have been decided.
+    /// The latest beginning of a transaction whose outcome was removed early; zero if none was. If such an outcome is
+    /// missing for a transaction that began up to this time, the transaction may still have been decided.
     /// </summary>
     public Timestamp ForgottenUpTo { get; set; }
 
@@ -39,17 +42,23 @@ internal sealed class OutcomeMemory(int maxCount)
         Forget();
     }
 
-    /// <summary>Returns the commit timestamp, zero if the transaction aborted, or null if the outcome is unknown.</summary>
+    /// <summary>
+    /// Returns the commit timestamp, zero if the transaction aborted, or null if the outcome is unknown.
+    /// </summary>
     public Timestamp? Find(TransactionId id) => _outcomes.TryGetValue(id, out var commit) ? commit : null;
 
     /// <summary>
-    /// Whether a transaction's commit may have been removed early, so that a missing outcome proves nothing. A full memory from a checkpoint may also have lost
-    /// outcomes older than its oldest one.
+    /// Whether a transaction's commit may have been removed early, so that a missing outcome proves nothing. A full
+    /// memory from a checkpoint may also have lost outcomes older than its oldest one.
     /// </summary>
     public bool MayHaveForgotten(TransactionId id) =>
-        id.Began <= _removedUpTo || (_queue.Count >= maxCount && _queue.TryPeek(out var oldest) && id.Began <= oldest.Commit);
+        id.Began <= _removedUpTo
+        || (_queue.Count >= maxCount && _queue.TryPeek(out var oldest) && id.Began <= oldest.Commit);
 
-    /// <summary>Removes outcomes that have expired when a record with this timestamp is applied. An outcome that follows one that is kept longer stays too.</summary>
+    /// <summary>
+    /// Removes outcomes that have expired when a record with this timestamp is applied. An outcome that follows one
+    /// that is kept longer stays too.
+    /// </summary>
     public void Expire(Timestamp now)
     {
         while (_queue.TryPeek(out var oldest) && oldest.Until < now)

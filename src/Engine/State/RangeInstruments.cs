@@ -9,12 +9,23 @@ internal static class RangeInstruments
 
     /// <summary>How many records one write and one fsync made durable. This determines the cost of writes.</summary>
     public static readonly Histogram<long> BatchSize = Meter.CreateHistogram<long>(
-        "graindb.wal.batch.size", "{record}", "Records made durable by one fsync.",
-        advice: new() { HistogramBucketBoundaries = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024] });
+        "graindb.wal.batch.size",
+        "{record}",
+        "Records made durable by one fsync.",
+        advice: new() { HistogramBucketBoundaries = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024] }
+    );
 
     /// <summary>Versions that no snapshot could read any more, removed on leaders and followers.</summary>
-    public static readonly Counter<long> CollectedVersions = Meter.CreateCounter<long>("graindb.gc.versions", "{version}", "Versions removed by garbage collection.");
+    public static readonly Counter<long> CollectedVersions = Meter.CreateCounter<long>(
+        "graindb.gc.versions",
+        "{version}",
+        "Versions removed by garbage collection."
+    );
 
     /// <summary>The size of their keys and values.</summary>
-    public static readonly Counter<long> CollectedBytes = Meter.CreateCounter<long>("graindb.gc.bytes", "By", "Bytes of keys and values removed by garbage collection.");
+    public static readonly Counter<long> CollectedBytes = Meter.CreateCounter<long>(
+        "graindb.gc.bytes",
+        "By",
+        "Bytes of keys and values removed by garbage collection."
+    );
 }

@@ -3,8 +3,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// What a replica does after its range was split. It keeps the versions that belong to the new range, and writes no checkpoint, until the new range is led. So until then, every replica that has the
-/// record can fill its neighbour of the new range, also after a crash, because it applies the record again.
+/// What a replica does after its range was split. It keeps the versions that belong to the new range, and writes no
+/// checkpoint, until the new range is led. So until then, every replica that has the record can fill its neighbour of
+/// the new range, also after a crash, because it applies the record again.
 /// </summary>
 public sealed partial class RangeReplica
 {
@@ -13,10 +14,15 @@ public sealed partial class RangeReplica
     // The record of the last split that was finished since the replica was opened. Guarded by the gate.
     private Lsn _lastSplit;
 
-    /// <summary>Called when a split was applied, with the gate: it must be quick and take no locks. Applying happens again after a crash.</summary>
+    /// <summary>
+    /// Called when a split was applied, with the gate: it must be quick and take no locks. Applying happens again after
+    /// a crash.
+    /// </summary>
     public Action? SplitApplied { get; set; }
 
-    /// <summary>Where the range ends since it was last split; null if it never was, or the state is not loaded.</summary>
+    /// <summary>
+    /// Where the range ends since it was last split; null if it never was, or the state is not loaded.
+    /// </summary>
     public RangeBound? Bound
     {
         get
@@ -36,7 +42,10 @@ public sealed partial class RangeReplica
         }
     }
 
-    /// <summary>Whether the newest checkpoint and the log behind it have keys that a split gave to another range. A new replica would get these too.</summary>
+    /// <summary>
+    /// Whether the newest checkpoint and the log behind it have keys that a split gave to another range. A new replica
+    /// would get these too.
+    /// </summary>
     public bool HasSplitKeysInFiles
     {
         get
@@ -46,8 +55,13 @@ public sealed partial class RangeReplica
         }
     }
 
-    /// <summary>Removes the versions that belong to the new range now. Call it when that range is led. Blocks, but other work continues.</summary>
-    /// <returns>False while a checkpoint from before the split is being written: it must have all versions. Call it again.</returns>
+    /// <summary>
+    /// Removes the versions that belong to the new range now. Call it when that range is led. Blocks, but other work
+    /// continues.
+    /// </summary>
+    /// <returns>
+    /// False while a checkpoint from before the split is being written: it must have all versions. Call it again.
+    /// </returns>
     public bool TryFinish(RangeSplit split)
     {
         ArgumentNullException.ThrowIfNull(split);
@@ -59,7 +73,7 @@ public sealed partial class RangeReplica
 
         try
         {
-            for (var more = true; more;)
+            for (var more = true; more; )
             {
                 lock (Gate)
                 {
@@ -80,7 +94,10 @@ public sealed partial class RangeReplica
     }
 
     /// <summary>Copies the state of the new range as it was at the split. Blocks, but other work continues.</summary>
-    /// <returns>False if the state is gone, or while a checkpoint is being written. That is then finished at full speed, and the caller must look again.</returns>
+    /// <returns>
+    /// False if the state is gone, or while a checkpoint is being written. That is then finished at full speed, and the
+    /// caller must look again.
+    /// </returns>
     internal bool TryCopy(RangeSplit split, BlockWriter into, CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _checkpointing, 1) != 0)

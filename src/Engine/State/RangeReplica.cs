@@ -11,16 +11,17 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// The durable state of one replica of a range: its log, the version chains with the applied records, and the promise that fences leaders. A node has one
-/// object for each replica, which its leader and follower roles share.
+/// The durable state of one replica of a range: its log, the version chains with the applied records, and the promise
+/// that fences leaders. A node has one object for each replica, which its leader and follower roles share.
 /// <para>
-/// Invariant: the chains contain the records 1..<see cref="AppliedLsn"/>, applied in order, and only committed records are applied. After a crash
-/// <see cref="Open"/> loads the newest checkpoint. The rest of the log is applied once a leader says how far it is committed. A (fuzzy) checkpoint may already
-/// contain some of these records; applying them again has no effect.
+/// Invariant: the chains contain the records 1..<see cref="AppliedLsn"/>, applied in order, and only committed records
+/// are applied. After a crash <see cref="Open"/> loads the newest checkpoint. The rest of the log is applied once a
+/// leader says how far it is committed. A (fuzzy) checkpoint may already contain some of these records; applying them
+/// again has no effect.
 /// </para>
 /// <para>
-/// Promising and appending need only the log. So the chains may stay on disk for a while (<see cref="IsLoaded"/>). Until they are loaded, nothing is applied,
-/// read, collected or written to a checkpoint.
+/// Promising and appending need only the log. So the chains may stay on disk for a while (<see cref="IsLoaded"/>).
+/// Until they are loaded, nothing is applied, read, collected or written to a checkpoint.
 /// </para>
 /// <see cref="Gate"/> guards all mutable state. It is held only briefly, and never across an await.
 /// </summary>
@@ -40,13 +41,19 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     private bool _disposed;
     private volatile string? _failure;
 
-    private RangeReplica(RangeReplicaOptions options, HybridLogicalClock clock, WriteAheadLog log, HardStateFile hardState)
+    private RangeReplica(
+        RangeReplicaOptions options,
+        HybridLogicalClock clock,
+        WriteAheadLog log,
+        HardStateFile hardState
+    )
     {
         Options = options;
         Clock = clock;
         Log = log;
         _hardState = hardState;
-        Promise = hardState.Read() ?? (options.IsUnfilled && !SplittingFaults.UnfilledVotes ? ReplicaFiles.Unfilled : ReplicaFiles.NoPromise);
+        Promise = hardState.Read()
+            ?? (options.IsUnfilled && !SplittingFaults.UnfilledVotes ? ReplicaFiles.Unfilled : ReplicaFiles.NoPromise);
         Configurations = new ConfigurationLog(options.InitialConfiguration);
     }
 
@@ -76,8 +83,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <summary>Whether the version chains are in memory.</summary>
     public bool IsLoaded => _unloaded is null;
 
-    /// <exception cref="InvalidOperationException">The state is not loaded. Check <see cref="IsLoaded"/> first: keys that are not in memory must not count as
-    /// absent.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The state is not loaded. Check <see cref="IsLoaded"/> first: keys that are not in memory must not count as
+    /// absent.
+    /// </exception>
     internal MvccStore Store => IsLoaded ? _state.Store : throw NotLoaded;
 
     internal TransactionState Transactions => _state.Transactions;
@@ -90,7 +99,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
     internal HybridLogicalClock Clock { get; }
 
-    /// <summary>Opens the replica's files and loads its state. Raises the clock above every timestamp in the log.</summary>
+    /// <summary>
+    /// Opens the replica's files and loads its state. Raises the clock above every timestamp in the log.
+    /// </summary>
     /// <exception cref="WalCorruptionException">A file is damaged. The replica must not be used.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static RangeReplica Open(RangeReplicaOptions options, IWalFileSystem files, HybridLogicalClock clock)
@@ -108,7 +119,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>Opens the replica's files, and verifies the newest checkpoint, but leaves the version chains on disk until <see cref="Load"/>.</summary>
+    /// <summary>
+    /// Opens the replica's files, and verifies the newest checkpoint, but leaves the version chains on disk until
+    /// <see cref="Load"/>.
+    /// </summary>
     /// <exception cref="WalCorruptionException">A file is damaged. The replica must not be used.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static RangeReplica OpenUnloaded(RangeReplicaOptions options, IWalFileSystem files, HybridLogicalClock clock)
@@ -118,7 +132,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         var log = WriteAheadLog.Open(options.Wal, files, options.Directory, options.Range, options.Incarnation);
         try
         {
-            var replica = new RangeReplica(options, clock, log, HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation));
+            var replica = new RangeReplica(
+                options,
+                clock,
+                log,
+                HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation)
+            );
             if (ReplicaFiles.WhyPromiseIsLost(log, replica.Promise) is { } lost)
                 throw new WalCorruptionException(options.Directory, 0, lost);
             replica.Recover();
@@ -133,8 +152,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>Loads the version chains if they are still on disk. Blocks, but the log can be used meanwhile.</summary>
-    /// <exception cref="WalCorruptionException">The checkpoint has been damaged since it was opened. The replica is broken.</exception>
+    /// <summary>
+    /// Loads the version chains if they are still on disk. Blocks, but the log can be used meanwhile.
+    /// </summary>
+    /// <exception cref="WalCorruptionException">
+    /// The checkpoint has been damaged since it was opened. The replica is broken.
+    /// </exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content. The replica is broken.</exception>
     /// <exception cref="WalIOException">The checkpoint cannot be read. The call may be repeated.</exception>
     public void Load()
@@ -165,7 +188,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>Applies a committed record. Records must come in LSN order. The caller holds <see cref="Gate"/> or has exclusive access.</summary>
+    /// <summary>
+    /// Applies a committed record. Records must come in LSN order. The caller holds <see cref="Gate"/> or has exclusive
+    /// access.
+    /// </summary>
     /// <exception cref="InvalidDataException">The record is invalid or leaves a gap.</exception>
     internal void Apply(in WalRecord record)
     {
@@ -193,14 +219,18 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>Returns the configuration in a record; null if it has none.</summary>
-    internal static RangeConfiguration? ConfigurationOf(byte type, ReadOnlySpan<byte> payload) => type switch
-    {
-        RangeRecordType.Configuration => ConfigurationCodec.Decode(payload),
-        RangeRecordType.LeaderStart when payload.Length > RangeRecordType.LeaderStartHeaderBytes => ConfigurationCodec.Decode(payload[RangeRecordType.LeaderStartHeaderBytes..]),
-        _ => null,
-    };
+    internal static RangeConfiguration? ConfigurationOf(byte type, ReadOnlySpan<byte> payload) =>
+        type switch
+        {
+            RangeRecordType.Configuration => ConfigurationCodec.Decode(payload),
+            RangeRecordType.LeaderStart when payload.Length > RangeRecordType.LeaderStartHeaderBytes =>
+                ConfigurationCodec.Decode(payload[RangeRecordType.LeaderStartHeaderBytes..]),
+            _ => null,
+        };
 
-    /// <summary>Loads the state again after a checkpoint has replaced the log. The caller prevents every other use of the log.</summary>
+    /// <summary>
+    /// Loads the state again after a checkpoint has replaced the log. The caller prevents every other use of the log.
+    /// </summary>
     private void Reload()
     {
         lock (_loading)
@@ -214,7 +244,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 _unloaded = null;
                 Configurations = ConfigurationsOf(checkpoint);
                 AppliedLsn = checkpoint?.Lsn ?? Lsn.Zero;
-                AppliedTimestamp = Timestamp.Zero; // unknown: the checkpoint's timestamp may be above that of the next records
+                // Unknown: the checkpoint's timestamp may be above that of the next records.
+                AppliedTimestamp = Timestamp.Zero;
                 _lastChange = AppliedLsn;
             }
         }
@@ -238,11 +269,13 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>
-    /// Durably returns the vote of a recovering replica, because it has every record again that it may have acknowledged. Then deletes the files that were put
-    /// aside.
+    /// Durably returns the vote of a recovering replica, because it has every record again that it may have
+    /// acknowledged. Then deletes the files that were put aside.
     /// </summary>
     /// <exception cref="WalBrokenException">This write or an earlier one failed. The replica is broken.</exception>
-    /// <exception cref="WalIOException">The replica votes again, but old files could not be deleted. The next opening tries again.</exception>
+    /// <exception cref="WalIOException">
+    /// The replica votes again, but old files could not be deleted. The next opening tries again.
+    /// </exception>
     internal void Rejoin()
     {
         WritePromise(Promise with { ReplicaState = (byte)ReplicaState.Member });
@@ -250,12 +283,16 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>
-    /// Writes a checkpoint while other work continues, and then deletes log segments that neither of the two checkpoints needs. The checkpoint is fuzzy: it
-    /// contains at least everything up to its LSN. Blocks, so run it on a thread that may wait.
+    /// Writes a checkpoint while other work continues, and then deletes log segments that neither of the two
+    /// checkpoints needs. The checkpoint is fuzzy: it contains at least everything up to its LSN. Blocks, so run it on
+    /// a thread that may wait.
     /// </summary>
     /// <param name="pace">Limits the rate of writing; null for full speed.</param>
     /// <param name="cancellationToken">Checked between blocks. An unfinished checkpoint leaves no trace.</param>
-    /// <returns>The checkpoint's LSN; null if another checkpoint is being written, the state is not loaded, or a split is unfinished.</returns>
+    /// <returns>
+    /// The checkpoint's LSN; null if another checkpoint is being written, the state is not loaded, or a split is
+    /// unfinished.
+    /// </returns>
     public Lsn? Checkpoint(CheckpointPace? pace, CancellationToken cancellationToken)
     {
         if (!IsLoaded || Interlocked.Exchange(ref _checkpointing, 1) != 0)
@@ -304,8 +341,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <summary>Writes a checkpoint at full speed.</summary>
     public Lsn? Checkpoint(CancellationToken cancellationToken) => Checkpoint(pace: null, cancellationToken);
 
-    /// <summary>Replaces the log and the state with a complete snapshot. The caller prevents every other use of the log.</summary>
-    /// <returns>False while a checkpoint is being written. It is then finished at full speed, and the caller must try again.</returns>
+    /// <summary>
+    /// Replaces the log and the state with a complete snapshot. The caller prevents every other use of the log.
+    /// </summary>
+    /// <returns>
+    /// False while a checkpoint is being written. It is then finished at full speed, and the caller must try again.
+    /// </returns>
     internal bool TryInstall(SnapshotInstall install)
     {
         if (Interlocked.Exchange(ref _checkpointing, 1) != 0)
@@ -335,7 +376,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>Whether there are changes that no checkpoint contains. The first record of an epoch changes nothing.</summary>
+    /// <summary>
+    /// Whether there are changes that no checkpoint contains. The first record of an epoch changes nothing.
+    /// </summary>
     public bool HasChanges
     {
         get
@@ -393,9 +436,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>
-    /// Returns the commit timestamp of a transaction, zero if it was aborted, or null if the replica knows nothing about it. Transactions that this range
-    /// decided are remembered until <see cref="TransactionLimits.RetryWindow"/> after their deadline, others until their deadline. If the replica is not the
-    /// leader, null means nothing.
+    /// Returns the commit timestamp of a transaction, zero if it was aborted, or null if the replica knows nothing
+    /// about it. Transactions that this range decided are remembered until <see cref="TransactionLimits.RetryWindow"/>
+    /// after their deadline, others until their deadline. If the replica is not the leader, null means nothing.
     /// </summary>
     public Timestamp? FindOutcome(TransactionId transaction)
     {
@@ -407,8 +450,16 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     public RangeReplicaFigures GetFigures()
     {
         lock (Gate)
-            return new(Log.LastLsn, _state.Store.Keys, _state.Store.Versions, _state.Store.PayloadBytes, _state.Store.AllocatedBytes, _state.Store.GcThreshold,
-                Log.Status, Log.Status == WalStatus.Healthy ? null : Log.StatusReason);
+            return new(
+                Log.LastLsn,
+                _state.Store.Keys,
+                _state.Store.Versions,
+                _state.Store.PayloadBytes,
+                _state.Store.AllocatedBytes,
+                _state.Store.GcThreshold,
+                Log.Status,
+                Log.Status == WalStatus.Healthy ? null : Log.StatusReason
+            );
     }
 
     /// <inheritdoc/>
@@ -448,5 +499,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     }
 
     private ConfigurationLog ConfigurationsOf(CheckpointReader? checkpoint) =>
-        new(checkpoint is null || checkpoint.Meta.IsEmpty ? Options.InitialConfiguration : ConfigurationCodec.Decode(checkpoint.Meta.Span));
+        new(
+            checkpoint is null || checkpoint.Meta.IsEmpty
+                ? Options.InitialConfiguration
+                : ConfigurationCodec.Decode(checkpoint.Meta.Span)
+        );
 }

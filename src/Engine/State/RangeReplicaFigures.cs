@@ -21,4 +21,5 @@ public readonly record struct RangeReplicaFigures(
     long AllocatedBytes,
     Timestamp GcThreshold,
     WalStatus Status,
-    string? StatusDetail);
+    string? StatusDetail
+);

@@ -11,18 +11,21 @@ namespace GrainDb.Engine.State;
 /// <param name="Directory">The replica's own directory.</param>
 /// <param name="Wal">The settings of the log.</param>
 /// <param name="GroupCommit">The limits of what may wait for a flush.</param>
-/// <param name="InitialConfiguration">The voters until the log names others; unknown for a replica that was added to a range later.</param>
+/// <param name="InitialConfiguration">
+/// The voters until the log names others; unknown for a replica that was added to a range later.
+/// </param>
 public sealed record RangeReplicaOptions(
     RangeId Range,
     Guid Incarnation,
     string Directory,
     WalOptions Wal,
     GroupCommitOptions GroupCommit,
-    RangeConfiguration InitialConfiguration)
+    RangeConfiguration InitialConfiguration
+)
 {
     /// <summary>
-    /// Whether the replica belongs to a range that is being split off: until it is filled from the replica of the old range on its node, or by a leader, it has no vote. Only the first opening
-    /// uses this.
+    /// Whether the replica belongs to a range that is being split off: until it is filled from the replica of the old
+    /// range on its node, or by a leader, it has no vote. Only the first opening uses this.
     /// </summary>
     public bool IsUnfilled { get; init; }
 }

@@ -6,13 +6,27 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// A split that a replica has applied. The versions of the new range are still in this replica's state. They stay there, and unchanged, until the new range is led: only from them can a replica
-/// of the new range on this node be filled. Nothing is collected meanwhile: the new range's records may be below the thresholds that the old one reaches later.
+/// A split that a replica has applied. The versions of the new range are still in this replica's state. They stay
+/// there, and unchanged, until the new range is led: only from them can a replica of the new range on this node be
+/// filled. Nothing is collected meanwhile: the new range's records may be below the thresholds that the old one reaches
+/// later.
 /// </summary>
 public sealed class RangeSplit
 {
-    internal RangeSplit(in WalRecord record, SplitCodec.Head head, Timestamp gcThreshold, TransactionStateCapture transactions) =>
-        (Lsn, Epoch, Timestamp, Head, GcThreshold, Transactions) = (record.Lsn, record.Epoch, record.Timestamp, head, gcThreshold, transactions);
+    internal RangeSplit(
+        in WalRecord record,
+        SplitCodec.Head head,
+        Timestamp gcThreshold,
+        TransactionStateCapture transactions
+    ) =>
+        (Lsn, Epoch, Timestamp, Head, GcThreshold, Transactions) = (
+            record.Lsn,
+            record.Epoch,
+            record.Timestamp,
+            head,
+            gcThreshold,
+            transactions
+        );
 
     /// <summary>The record's position. The new range's log continues after it.</summary>
     public Lsn Lsn { get; }
@@ -29,6 +43,8 @@ public sealed class RangeSplit
     /// <summary>The range's GC threshold at that moment, with which the new range begins.</summary>
     internal Timestamp GcThreshold { get; }
 
-    /// <summary>What the range remembered about transactions at that moment, as far as the new range needs it too.</summary>
+    /// <summary>
+    /// What the range remembered about transactions at that moment, as far as the new range needs it too.
+    /// </summary>
     internal TransactionStateCapture Transactions { get; }
 }

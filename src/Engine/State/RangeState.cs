@@ -8,8 +8,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// The state that the applied records of a range produce: versions, and data about transactions. It depends only on the log. Versions from a fuzzy checkpoint
-/// may be newer; applying their records again has no effect. The owner synchronizes.
+/// The state that the applied records of a range produce: versions, and data about transactions. It depends only on the
+/// log. Versions from a fuzzy checkpoint may be newer; applying their records again has no effect. The owner
+/// synchronizes.
 /// </summary>
 internal sealed class RangeState
 {
@@ -58,7 +59,10 @@ internal sealed class RangeState
                 Import(new PayloadReader(record.Payload, "import record"));
                 return true;
             default:
-                throw new InvalidDataException($"record {record.Lsn} has the unknown type {record.Type}; a newer version of the program may have written it");
+                throw new InvalidDataException(
+                    $"record {record.Lsn} has the unknown type {record.Type}; "
+                        + "a newer version of the program may have written it"
+                );
         }
     }
 
@@ -68,7 +72,10 @@ internal sealed class RangeState
             Store.Apply(write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, write.Stored.Span);
     }
 
-    /// <summary>A threshold ends the import. A repeated record after it is ignored, because its effect would depend on how far this replica has collected.</summary>
+    /// <summary>
+    /// A threshold ends the import. A repeated record after it is ignored, because its effect would depend on how far
+    /// this replica has collected.
+    /// </summary>
     private void Import(PayloadReader payload)
     {
         if (!Store.GcThreshold.IsZero)
@@ -82,22 +89,31 @@ internal sealed class RangeState
     /// <summary>Begins a checkpoint of the present state. <see cref="EndCheckpoint"/> must always follow.</summary>
     public RangeStateCheckpoint BeginCheckpoint() => new(Store.BeginCheckpoint(), Transactions.Capture(), Bound);
 
-    /// <summary>Begins to copy the state of a range that was split off. <see cref="EndCheckpoint"/> must always follow.</summary>
-    public RangeStateCheckpoint BeginCopy(RangeSplit split) => new(Store.BeginCopy(split.Head.Key.Span, split.GcThreshold), split.Transactions, Bound: null);
+    /// <summary>
+    /// Begins to copy the state of a range that was split off. <see cref="EndCheckpoint"/> must always follow.
+    /// </summary>
+    public RangeStateCheckpoint BeginCopy(RangeSplit split) =>
+        new(Store.BeginCopy(split.Head.Key.Span, split.GcThreshold), split.Transactions, Bound: null);
 
     /// <summary>Ends a checkpoint, whether it is complete or not.</summary>
     public void EndCheckpoint(RangeStateCheckpoint checkpoint) => Store.EndCheckpoint(checkpoint.Versions);
 
     /// <summary>
-    /// Writes the blocks of a checkpoint: first the versions in slices, between which other work continues, and then the data about transactions as it was at
-    /// the beginning. Blocks.
+    /// Writes the blocks of a checkpoint: first the versions in slices, between which other work continues, and then
+    /// the data about transactions as it was at the beginning. Blocks.
     /// </summary>
     /// <param name="checkpoint">The checkpoint that was begun.</param>
     /// <param name="into">Receives the blocks.</param>
     /// <param name="maxBlockBytes">A block ends after this many bytes.</param>
     /// <param name="gate">Guards the versions.</param>
     /// <param name="cancellationToken">Checked between blocks.</param>
-    public void WriteBlocks(RangeStateCheckpoint checkpoint, BlockWriter into, int maxBlockBytes, Lock gate, CancellationToken cancellationToken)
+    public void WriteBlocks(
+        RangeStateCheckpoint checkpoint,
+        BlockWriter into,
+        int maxBlockBytes,
+        Lock gate,
+        CancellationToken cancellationToken
+    )
     {
         var block = new ArrayBufferWriter<byte>(maxBlockBytes);
         bool more;
@@ -108,8 +124,7 @@ internal sealed class RangeState
             lock (gate)
                 more = Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
             into(block.WrittenSpan);
-        }
-        while (more);
+        } while (more);
         foreach (var transactionBlock in checkpoint.Transactions.Blocks(maxBlockBytes))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -144,7 +159,11 @@ internal sealed class RangeState
 /// <param name="Versions">The position in the versions.</param>
 /// <param name="Transactions">The data about transactions when the checkpoint began.</param>
 /// <param name="Bound">Where the range ended then; null if it was never split.</param>
-internal readonly record struct RangeStateCheckpoint(MvccCheckpointCursor Versions, TransactionStateCapture Transactions, RangeBound? Bound);
+internal readonly record struct RangeStateCheckpoint(
+    MvccCheckpointCursor Versions,
+    TransactionStateCapture Transactions,
+    RangeBound? Bound
+);
 
 /// <summary>Takes a block of a checkpoint.</summary>
 internal delegate void BlockWriter(ReadOnlySpan<byte> block);

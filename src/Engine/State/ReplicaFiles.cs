@@ -4,24 +4,31 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
 
-/// <summary>Reads the promise in the files of a closed replica, and puts damaged files aside. See docs/adr/0015-opened-again.md.</summary>
+/// <summary>
+/// Reads the promise in the files of a closed replica, and puts damaged files aside. See docs/adr/0015-opened-again.md.
+/// </summary>
 public static class ReplicaFiles
 {
     /// <summary>The state before the first leader. Any epoch may be promised.</summary>
     internal static readonly HardState NoPromise = new(Epoch.Zero, "", Guid.Empty, (byte)ReplicaState.Member, default);
 
-    /// <summary>In the hard state instead of a <see cref="ReplicaState"/>: the replica has never had data, a vote, or anything to lose. Others see it as recovering.</summary>
+    /// <summary>
+    /// In the hard state instead of a <see cref="ReplicaState"/>: the replica has never had data, a vote, or anything
+    /// to lose. Others see it as recovering.
+    /// </summary>
     internal const byte UnfilledState = 16;
 
     /// <summary>The state of a replica of a range that is being split off.</summary>
     internal static readonly HardState Unfilled = NoPromise with { ReplicaState = UnfilledState };
 
     /// <summary>
-    /// Puts a damaged log and its checkpoints aside, so that the other replicas can restore this one under the same id. The replica keeps its promise, but does
-    /// not vote until a leader returns its vote. The renamed files stay until then, because they may have the only copy of some data. Durable. After a crash
-    /// the call must be repeated.
+    /// Puts a damaged log and its checkpoints aside, so that the other replicas can restore this one under the same id.
+    /// The replica keeps its promise, but does not vote until a leader returns its vote. The renamed files stay until
+    /// then, because they may have the only copy of some data. Durable. After a crash the call must be repeated.
     /// </summary>
-    /// <returns>False if the promise is lost or damaged too, so that this replica id may never vote again. Nothing was changed.</returns>
+    /// <returns>
+    /// False if the promise is lost or damaged too, so that this replica id may never vote again. Nothing was changed.
+    /// </returns>
     /// <exception cref="UnknownFormatException">A newer program has written a file. Nothing was changed.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static bool TryDiscardDamaged(RangeReplicaOptions options, IWalFileSystem files)
@@ -44,12 +51,17 @@ public static class ReplicaFiles
         return true;
     }
 
-    /// <summary>Returns the epoch that a replica has promised, while other code may use its files. Zero if there is no promise or it is unreadable.</summary>
+    /// <summary>
+    /// Returns the epoch that a replica has promised, while other code may use its files. Zero if there is no promise
+    /// or it is unreadable.
+    /// </summary>
     /// <exception cref="WalIOException">A file cannot be read.</exception>
     public static Epoch ReadPromisedEpoch(RangeReplicaOptions options, IWalFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return (HardStateFile.Peek(files, options.Directory, options.Range, options.Incarnation) ?? NoPromise).PromisedEpoch;
+        return (
+            HardStateFile.Peek(files, options.Directory, options.Range, options.Incarnation) ?? NoPromise
+        ).PromisedEpoch;
     }
 
     /// <summary>Whether the log is readable and has a higher epoch than the promise.</summary>
@@ -57,7 +69,13 @@ public static class ReplicaFiles
     {
         try
         {
-            using var log = WriteAheadLog.Open(options.Wal, files, options.Directory, options.Range, options.Incarnation);
+            using var log = WriteAheadLog.Open(
+                options.Wal,
+                files,
+                options.Directory,
+                options.Range,
+                options.Incarnation
+            );
             return WhyPromiseIsLost(log, promise) is not null;
         }
         catch (WalCorruptionException exception) when (exception is not UnknownFormatException)
@@ -67,12 +85,15 @@ public static class ReplicaFiles
     }
 
     /// <summary>
-    /// Returns why the last promise must be lost; null if it is not. A record is only written after its epoch has been promised durably. So if the log has a
-    /// higher epoch than the promise, the promise file was deleted or replaced by an older one.
+    /// Returns why the last promise must be lost; null if it is not. A record is only written after its epoch has been
+    /// promised durably. So if the log has a higher epoch than the promise, the promise file was deleted or replaced by
+    /// an older one.
     /// </summary>
     internal static string? WhyPromiseIsLost(WriteAheadLog log, HardState promise) =>
-        (promise == NoPromise || promise == Unfilled) && log.HasAside ? "a damaged log was put aside, and there is no hard state"
+        (promise == NoPromise || promise == Unfilled) && log.HasAside
+            ? "a damaged log was put aside, and there is no hard state"
         : log.LastEpoch > promise.PromisedEpoch
-        ? $"the log ends in epoch {log.LastEpoch}, but the hard state promises only {promise.PromisedEpoch}: the last promise is lost"
+            ? $"the log ends in epoch {log.LastEpoch}, but the hard state promises only {promise.PromisedEpoch}: "
+                + "the last promise is lost"
         : null;
 }

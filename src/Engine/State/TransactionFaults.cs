@@ -1,6 +1,8 @@
 namespace GrainDb.Engine.State;
 
-/// <summary>Deliberate errors of a range's part in transactions, named as in the model of commits. See <c>DeliberateError</c>.</summary>
+/// <summary>
+/// Deliberate errors of a range's part in transactions, named as in the model of commits. See <c>DeliberateError</c>.
+/// </summary>
 internal static class TransactionFaults
 {
 #if DEBUG
@@ -10,37 +12,26 @@ internal static class TransactionFaults
 #endif
         // Reads do not wait for intents.
         ReadPastIntent = new(),
-
         // A read does not raise the clock to its timestamp.
         NoWatermark = new(),
-
         // A prepare or commit may get a timestamp that is not above its transaction's snapshot.
         BelowReadTimestamp = new(),
-
         // Applying a commit does not raise the clock above its timestamp.
         NoRaise = new(),
-
         // A range accepts a prepare although it knows the decision of the transaction.
         LatePrepare = new(),
-
         // A range does not check deadlines.
         NoDeadline = new(),
-
         // Versions above a snapshot are never uncertain.
         SkipUncertainty = new(),
-
         // The closed timestamp and followers' snapshots may pass undecided intents.
         ForgetIntentInClosed = new(),
-
         // A change feed reports changes as complete up to the clock, despite undecided intents.
         FeedPastIntent = new(),
-
         // An anchor forgets its decisions.
         ForgetDecision = new(),
-
         // An anchor may choose a commit timestamp that is not above the other prepare timestamps.
         AnchorBelowPrepares = new(),
-
         // A transaction with intents in other ranges waits for any transaction here, not only for younger ones.
         AnchorWaits = new();
 }

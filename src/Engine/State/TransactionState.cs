@@ -7,19 +7,21 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// A range's data about transactions: prepared ones, unsettled commits, remembered decisions and commits, results by idempotency key, and writes by
-/// their ids. It depends only on the log.
+/// A range's data about transactions: prepared ones, unsettled commits, remembered decisions and commits, results by
+/// idempotency key, and writes by their ids. It depends only on the log.
 /// <para>
-/// Invariants: an intent exists from its prepare record to its resolve record. A decision is remembered until the transaction's deadline, so that a late
-/// prepare is refused. A commit that this range decided for others is known until all of them have it (<see cref="Unsettled"/>).
+/// Invariants: an intent exists from its prepare record to its resolve record. A decision is remembered until the
+/// transaction's deadline, so that a late prepare is refused. A commit that this range decided for others is known
+/// until all of them have it (<see cref="Unsettled"/>).
 /// </para>
 /// <para>
-/// A resolve record's timestamp is above the commit timestamps of the transactions prepared here, and record timestamps grow along the log. So everything that
-/// is prepared or committed after a decision was applied gets a higher timestamp than it, even if the transaction only read here. This is the range's
-/// watermark. It needs no state of its own, because the log's largest timestamp preserves it.
+/// A resolve record's timestamp is above the commit timestamps of the transactions prepared here, and record timestamps
+/// grow along the log. So everything that is prepared or committed after a decision was applied gets a higher timestamp
+/// than it, even if the transaction only read here. This is the range's watermark. It needs no state of its own,
+/// because the log's largest timestamp preserves it.
 /// </para>
-/// A checkpoint contains this state exactly as it was at the checkpoint's LSN (<see cref="Capture"/>), unlike the versions, which are fuzzy. The owner
-/// synchronizes.
+/// A checkpoint contains this state exactly as it was at the checkpoint's LSN (<see cref="Capture"/>), unlike the
+/// versions, which are fuzzy. The owner synchronizes.
 /// </summary>
 internal sealed class TransactionState
 {
@@ -27,7 +29,8 @@ internal sealed class TransactionState
     public IntentTable Prepared { get; } = new();
 
     /// <summary>
-    /// The decisions of other ranges, including aborts of transactions that were not prepared here. This range's own decisions are in <see cref="Commits"/>.
+    /// The decisions of other ranges, including aborts of transactions that were not prepared here. This range's own
+    /// decisions are in <see cref="Commits"/>.
     /// </summary>
     public OutcomeMemory Decisions { get; } = new(TransactionMemory.MaxDecisionsPerRange);
 
@@ -46,9 +49,14 @@ internal sealed class TransactionState
     /// <summary>The newest plain writes by their ids.</summary>
     public LoggedWrites Writes { get; } = new();
 
-    public bool IsEmpty => Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Idempotency.Count + Writes.Count == 0 && !IsClosed;
+    public bool IsEmpty =>
+        Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Idempotency.Count + Writes.Count == 0
+        && !IsClosed;
 
-    /// <summary>Applies a <see cref="RangeRecordType.Prepare"/>, <see cref="RangeRecordType.Resolve"/> or <see cref="RangeRecordType.Commit"/> record.</summary>
+    /// <summary>
+    /// Applies a <see cref="RangeRecordType.Prepare"/>, <see cref="RangeRecordType.Resolve"/> or
+    /// <see cref="RangeRecordType.Commit"/> record.
+    /// </summary>
     /// <exception cref="InvalidDataException">The payload is invalid or contradicts the present state.</exception>
     public void Apply(byte type, Timestamp timestamp, ReadOnlyMemory<byte> payload, MvccStore store)
     {
@@ -77,39 +85,45 @@ internal sealed class TransactionState
     public Timestamp? FindCommit(TransactionId transaction) => Commits.Find(transaction) ?? Unsettled.Find(transaction);
 
     /// <summary>
-    /// Returns the outcome of a transaction: its commit timestamp, zero if it was aborted, or null if it is unknown. A fence in this range says nothing about
-    /// the outcome elsewhere.
+    /// Returns the outcome of a transaction: its commit timestamp, zero if it was aborted, or null if it is unknown. A
+    /// fence in this range says nothing about the outcome elsewhere.
     /// </summary>
     public Timestamp? FindOutcome(TransactionId transaction) =>
-        FindCommit(transaction) ?? (Decisions.Find(transaction) is { } decision && decision != Resolution.Fence ? decision : null);
+        FindCommit(transaction)
+        ?? (Decisions.Find(transaction) is { } decision && decision != Resolution.Fence ? decision : null);
 
     /// <summary>Captures the present state, to encode it later.</summary>
-    public TransactionStateCapture Capture() => new(
-        [.. Prepared.ByAge],
-        Decisions.Capture(),
-        Commits.Capture(),
-        Idempotency.Capture(),
-        [.. Unsettled.ByAge],
-        Decisions.ForgottenUpTo,
-        IsClosed,
-        WriteIdFaults.CheckpointWithoutIds ? LoggedWritesCapture.Empty : Writes.Capture());
-
-    /// <summary>
-    /// Captures what a new range takes over that is split off now: decisions and results, so that late or repeated requests get the same answer there. Commits that others have not confirmed
-    /// stay with this range, which those others know as the anchor.
-    /// </summary>
-    /// <exception cref="InvalidDataException">A transaction is prepared. No leader writes such a log.</exception>
-    public TransactionStateCapture CaptureForNewRange() => Prepared.Count == 0 || SplittingFaults.SplitPrepared
-        ? new(
-            [],
-            SplittingFaults.ForgetDecisions ? [] : Decisions.Capture(),
-            SplittingFaults.ForgetDecisions ? [] : Commits.Capture(),
-            SplittingFaults.ForgetResults ? [] : Idempotency.Capture(),
-            [],
+    public TransactionStateCapture Capture() =>
+        new(
+            [.. Prepared.ByAge],
+            Decisions.Capture(),
+            Commits.Capture(),
+            Idempotency.Capture(),
+            [.. Unsettled.ByAge],
             Decisions.ForgottenUpTo,
             IsClosed,
-            SplittingFaults.ForgetWriteIds ? LoggedWritesCapture.Empty : Writes.Capture())
-        : throw new InvalidDataException($"the range is split although {Prepared.Count} transactions are prepared");
+            WriteIdFaults.CheckpointWithoutIds ? LoggedWritesCapture.Empty : Writes.Capture()
+        );
+
+    /// <summary>
+    /// Captures what a new range takes over that is split off now: decisions and results, so that late or repeated
+    /// requests get the same answer there. Commits that others have not confirmed stay with this range, which those
+    /// others know as the anchor.
+    /// </summary>
+    /// <exception cref="InvalidDataException">A transaction is prepared. No leader writes such a log.</exception>
+    public TransactionStateCapture CaptureForNewRange() =>
+        Prepared.Count == 0 || SplittingFaults.SplitPrepared
+            ? new(
+                [],
+                SplittingFaults.ForgetDecisions ? [] : Decisions.Capture(),
+                SplittingFaults.ForgetDecisions ? [] : Commits.Capture(),
+                SplittingFaults.ForgetResults ? [] : Idempotency.Capture(),
+                [],
+                Decisions.ForgottenUpTo,
+                IsClosed,
+                SplittingFaults.ForgetWriteIds ? LoggedWritesCapture.Empty : Writes.Capture()
+            )
+            : throw new InvalidDataException($"the range is split although {Prepared.Count} transactions are prepared");
 
     private void Apply(Resolution resolution, Timestamp timestamp, MvccStore store)
     {
@@ -138,7 +152,10 @@ internal sealed class TransactionState
         if (!resolution.CommitTimestamp.IsZero)
         {
             if (resolution.CommitTimestamp < prepared.Prepared)
-                throw new InvalidDataException($"transaction {prepared.Id} cannot commit at {resolution.CommitTimestamp}, because it prepared at {prepared.Prepared}");
+                throw new InvalidDataException(
+                    $"transaction {prepared.Id} cannot commit at {resolution.CommitTimestamp}, "
+                        + $"because it prepared at {prepared.Prepared}"
+                );
             ApplyWrites(prepared, resolution.CommitTimestamp, store);
             if (prepared.Idempotency is { } stamp)
                 Idempotency.Add(new(Copy(stamp), resolution.CommitTimestamp, prepared.Existed, timestamp));
@@ -151,7 +168,15 @@ internal sealed class TransactionState
     {
         var origin = new VersionOrigin(prepared.Id, prepared.Prepared);
         foreach (var write in prepared.Writes)
-            ApplyVersion(store, write.Key.Span, commit, write.IsTombstone, write.ExpiresAt(commit), origin, write.Stored.Span);
+            ApplyVersion(
+                store,
+                write.Key.Span,
+                commit,
+                write.IsTombstone,
+                write.ExpiresAt(commit),
+                origin,
+                write.Stored.Span
+            );
     }
 
     private void ApplyCommit(Timestamp commit, ReadOnlyMemory<byte> payload, MvccStore store)
@@ -175,7 +200,8 @@ internal sealed class TransactionState
         bool tombstone,
         Timestamp expiresAt,
         VersionOrigin? origin,
-        ReadOnlySpan<byte> stored)
+        ReadOnlySpan<byte> stored
+    )
     {
         if (origin is not { } from)
         {
@@ -191,5 +217,10 @@ internal sealed class TransactionState
     }
 
     /// <summary>The stamp is kept for long, so copy its answer, which is a part of a payload.</summary>
-    private static IdempotencyStamp Copy(IdempotencyStamp stamp) => stamp with { Answer = stamp.Answer.ToArray(), OtherKey = null };
+    private static IdempotencyStamp Copy(IdempotencyStamp stamp) =>
+        stamp with
+        {
+            Answer = stamp.Answer.ToArray(),
+            OtherKey = null,
+        };
 }

@@ -7,8 +7,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// A copy of the <see cref="TransactionState"/> at one moment, and its blocks in a checkpoint, which follow the blocks of versions.
-/// Version 1, little-endian except for ids:
+/// A copy of the <see cref="TransactionState"/> at one moment, and its blocks in a checkpoint, which follow the blocks
+/// of versions. Version 1, little-endian except for ids:
 /// <code>
 /// u8  129: a block of transactions, version 1 (blocks of versions begin with their own, smaller version)
 /// u8  section
@@ -33,7 +33,8 @@ internal sealed class TransactionStateCapture(
     IReadOnlyCollection<UnsettledCommit> unsettled,
     Timestamp forgottenUpTo,
     bool isClosed,
-    LoggedWritesCapture writes)
+    LoggedWritesCapture writes
+)
 {
     private const byte BlockVersion = 129;
     private const byte PreparedSection = 1;
@@ -58,18 +59,50 @@ internal sealed class TransactionStateCapture(
             .Concat(Blocks(CommitSection, commits, WriteOutcome, maxBytes))
             .Concat(Blocks(IdempotencySection, idempotency, WriteResult, maxBytes))
             .Concat(Blocks(UnsettledSection, unsettled, WriteUnsettled, maxBytes))
-            .Concat(Blocks(ForgottenSection, forgottenUpTo.IsZero ? Array.Empty<Timestamp>() : [forgottenUpTo], static (upTo, block) => new PayloadWriter(block).Timestamp(upTo), maxBytes))
-            .Concat(Blocks(ClosedSection, isClosed ? [true] : Array.Empty<bool>(), static (_, block) => new PayloadWriter(block).Byte(1), maxBytes))
-            .Concat(Blocks(ForgottenWritesSection, writes.HasForgotten ? [writes] : Array.Empty<LoggedWritesCapture>(), WriteForgotten, maxBytes))
-            .Concat(Blocks(WritesSection, writes.Writes, static (write, block) => write.WriteEntry(new PayloadWriter(block)), maxBytes));
+            .Concat(
+                Blocks(
+                    ForgottenSection,
+                    forgottenUpTo.IsZero ? Array.Empty<Timestamp>() : [forgottenUpTo],
+                    static (upTo, block) => new PayloadWriter(block).Timestamp(upTo),
+                    maxBytes
+                )
+            )
+            .Concat(
+                Blocks(
+                    ClosedSection,
+                    isClosed ? [true] : Array.Empty<bool>(),
+                    static (_, block) => new PayloadWriter(block).Byte(1),
+                    maxBytes
+                )
+            )
+            .Concat(
+                Blocks(
+                    ForgottenWritesSection,
+                    writes.HasForgotten ? [writes] : Array.Empty<LoggedWritesCapture>(),
+                    WriteForgotten,
+                    maxBytes
+                )
+            )
+            .Concat(
+                Blocks(
+                    WritesSection,
+                    writes.Writes,
+                    static (write, block) => write.WriteEntry(new PayloadWriter(block)),
+                    maxBytes
+                )
+            );
 
-    /// <summary>Adds the content of a block to a new state. Blocks must come in the order in which they were written.</summary>
+    /// <summary>
+    /// Adds the content of a block to a new state. Blocks must come in the order in which they were written.
+    /// </summary>
     /// <exception cref="InvalidDataException">The block is malformed.</exception>
     public static void Load(ReadOnlySpan<byte> block, TransactionState into)
     {
         var input = new PayloadReader(block.ToArray(), "block of transactions");
         if (input.Byte() is var version and not BlockVersion)
-            throw new InvalidDataException($"a block of transactions has version {version - 128}; this program reads version 1");
+            throw new InvalidDataException(
+                $"a block of transactions has version {version - 128}; this program reads version 1"
+            );
         var section = input.Byte();
         for (var left = input.Int32(); left > 0; left--)
         {
@@ -113,7 +146,12 @@ internal sealed class TransactionStateCapture(
         input.End();
     }
 
-    private static IEnumerable<byte[]> Blocks<T>(byte section, IEnumerable<T> entries, Action<T, ArrayBufferWriter<byte>> write, int maxBytes)
+    private static IEnumerable<byte[]> Blocks<T>(
+        byte section,
+        IEnumerable<T> entries,
+        Action<T, ArrayBufferWriter<byte>> write,
+        int maxBytes
+    )
     {
         var block = new ArrayBufferWriter<byte>();
         var count = 0;

@@ -5,9 +5,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// Commits that this range decided for others too, until all of them have confirmed. So a participant can always ask for the decision. Entries are never
-/// removed early. If there are too many, the leader refuses further commits of this kind (<see cref="TransactionMemory.MaxUnsettledPerRange"/>). The owner
-/// synchronizes.
+/// Commits that this range decided for others too, until all of them have confirmed. So a participant can always ask
+/// for the decision. Entries are never removed early. If there are too many, the leader refuses further commits of this
+/// kind (<see cref="TransactionMemory.MaxUnsettledPerRange"/>). The owner synchronizes.
 /// </summary>
 internal sealed class UnsettledCommits
 {
@@ -19,7 +19,9 @@ internal sealed class UnsettledCommits
     /// <summary>The commits in the order of the log, oldest first.</summary>
     public IReadOnlyCollection<UnsettledCommit> ByAge => _byAge;
 
-    /// <exception cref="InvalidDataException">The transaction has already committed. No leader writes such a log.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The transaction has already committed. No leader writes such a log.
+    /// </exception>
     public void Add(UnsettledCommit commit)
     {
         if (!_known.TryAdd(commit.Transaction, new LinkedListNode<UnsettledCommit>(commit)))
@@ -28,7 +30,8 @@ internal sealed class UnsettledCommits
     }
 
     /// <summary>Returns the commit timestamp; null if the commit is unknown or settled.</summary>
-    public Timestamp? Find(TransactionId transaction) => _known.TryGetValue(transaction, out var node) ? node.Value.Commit : null;
+    public Timestamp? Find(TransactionId transaction) =>
+        _known.TryGetValue(transaction, out var node) ? node.Value.Commit : null;
 
     /// <summary>Removes a commit that all other participants have confirmed.</summary>
     public void Remove(TransactionId transaction)

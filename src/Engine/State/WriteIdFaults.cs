@@ -10,16 +10,12 @@ internal static class WriteIdFaults
 #endif
         // The leader evaluates a repetition without looking for an earlier attempt.
         RepeatBlindly = new(),
-
         // The leader evaluates a first attempt although a repetition has overtaken it.
         LateFirstAttempt = new(),
-
         // The leader answers a repetition that changes nothing without a record.
         UnloggedRefusal = new(),
-
         // A checkpoint has no ids.
         CheckpointWithoutIds = new(),
-
         // The sender takes the refusal of a repetition for the outcome of the write.
         TrustRefusal = new();
 }

@@ -5,20 +5,27 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.State;
 
 /// <summary>
-/// The newest writes of a range by their ids, in the order of the log. Every write adds one, and few look for one. So there is no index: a search goes back
-/// from the newest entry, and ends where all earlier ids are older than the one that it looks for. The owner synchronizes.
+/// The newest writes of a range by their ids, in the order of the log. Every write adds one, and few look for one. So
+/// there is no index: a search goes back from the newest entry, and ends where all earlier ids are older than the one
+/// that it looks for. The owner synchronizes.
 /// </summary>
 internal sealed class WriteMemory
 {
     /// <summary>The most writes. Beyond it the oldest are removed early.</summary>
     public const int MaxCount = 131_072;
 
-    /// <summary>How long a write stays after its id was issued. Compared with the timestamps of records, so that all replicas forget at the same record.</summary>
+    /// <summary>
+    /// How long a write stays after its id was issued. Compared with the timestamps of records, so that all replicas
+    /// forget at the same record.
+    /// </summary>
     public static readonly TimeSpan Retention = TimeSpan.FromSeconds(15);
 
     private readonly ChunkQueue<Entry> _queue = new();
 
-    /// <summary>The latest id of all writes that were removed; zero if none was. If an id up to this one is missing, its write may still have happened.</summary>
+    /// <summary>
+    /// The latest id of all writes that were removed; zero if none was. If an id up to this one is missing, its write
+    /// may still have happened.
+    /// </summary>
     public Timestamp ForgottenUpTo { get; private set; }
 
     public int Count => _queue.Count;
@@ -28,7 +35,9 @@ internal sealed class WriteMemory
 
     public void Add(in LoggedWrite write)
     {
-        _queue.Enqueue(new(write, Timestamp.Later(write.Id.Issued, Count > 0 ? _queue[Count - 1].Latest : ForgottenUpTo)));
+        _queue.Enqueue(
+            new(write, Timestamp.Later(write.Id.Issued, Count > 0 ? _queue[Count - 1].Latest : ForgottenUpTo))
+        );
         if (Count > MaxCount)
             Forget();
     }

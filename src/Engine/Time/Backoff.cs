@@ -9,9 +9,14 @@ public readonly record struct Backoff(TimeSpan First, TimeSpan Longest, double F
     /// <summary>Returns the pause after a number of failed attempts.</summary>
     /// <param name="failed">The number of failed attempts, at least 1.</param>
     public TimeSpan After(int failed) =>
-        TimeSpan.FromMilliseconds(Math.Min(First.TotalMilliseconds * Math.Pow(Factor, Math.Min(failed - 1, 64)), Longest.TotalMilliseconds));
+        TimeSpan.FromMilliseconds(
+            Math.Min(First.TotalMilliseconds * Math.Pow(Factor, Math.Min(failed - 1, 64)), Longest.TotalMilliseconds)
+        );
 
-    /// <summary>Returns the pause, shortened by a random part of up to a half, so that callers that failed together do not retry together.</summary>
+    /// <summary>
+    /// Returns the pause, shortened by a random part of up to a half, so that callers that failed together do not retry
+    /// together.
+    /// </summary>
     /// <param name="failed">The number of failed attempts, at least 1.</param>
     /// <param name="random">A random number in [0, 1).</param>
     public TimeSpan After(int failed, double random) => After(failed) * (0.5 + (random / 2));

@@ -3,16 +3,25 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Engine.Time;
 
 /// <summary>
-/// A node's part in agreeing on the time. The host repeatedly asks all other nodes for their clocks, and calls <see cref="Conclude"/> after each
-/// round, which adjusts the <see cref="DatabaseTime"/>:
+/// A node's part in agreeing on the time. The host repeatedly asks all other nodes for their clocks, and calls
+/// <see cref="Conclude"/> after each round, which adjusts the <see cref="DatabaseTime"/>:
 /// <list type="number">
-/// <item>If more than half of the nodes have the same time, this node follows it. It uses its own wall clock if that is one of them.</item>
-/// <item>If another node with a correct wall clock has timestamps that are ahead, because the clocks were wrong before, this node's timestamps follow them.</item>
-/// <item>Without such a majority, the time continues by the monotonic clock, so a jump of the node's own wall clock has no effect.</item>
+/// <item>
+/// If more than half of the nodes have the same time, this node follows it. It uses its own wall clock if that is one
+/// of them.
+/// </item>
+/// <item>
+/// If another node with a correct wall clock has timestamps that are ahead, because the clocks were wrong before, this
+/// node's timestamps follow them.
+/// </item>
+/// <item>
+/// Without such a majority, the time continues by the monotonic clock, so a jump of the node's own wall clock has no
+/// effect.
+/// </item>
 /// </list>
 /// <para>
-/// A starting node takes its time from its first conclusion. Before it, the node must neither lead a range nor write. After a crash it asks all nodes
-/// again.
+/// A starting node takes its time from its first conclusion. Before it, the node must neither lead a range nor write.
+/// After a crash it asks all nodes again.
 /// </para>
 /// Not thread-safe.
 /// </summary>
@@ -27,7 +36,8 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
     private readonly long _beginning = clocks.GetTimestamp();
 
     /// <summary>
-    /// Whether timestamps of the nodes were apart at the last conclusion. Such nodes refuse each other's timestamps, so the next round should begin soon.
+    /// Whether timestamps of the nodes were apart at the last conclusion. Such nodes refuse each other's timestamps, so
+    /// the next round should begin soon.
     /// </summary>
     public bool AreTimestampsApart { get; private set; }
 
@@ -53,7 +63,12 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
         }
 
         var answered = clocks.GetTimestamp();
-        _comparison.Note(other, reading.Wall, clocks.GetElapsedTime(_beginning, asked), clocks.GetElapsedTime(_beginning, answered));
+        _comparison.Note(
+            other,
+            reading.Wall,
+            clocks.GetElapsedTime(_beginning, asked),
+            clocks.GetElapsedTime(_beginning, answered)
+        );
         _timestamps[other] = (reading.Timestamps, answered);
     }
 
@@ -68,7 +83,12 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
         var asked = clocks.GetTimestamp();
         var wall = clocks.GetUtcNow();
         var now = clocks.GetTimestamp();
-        var verdict = _comparison.Judge(wall, clocks.GetElapsedTime(_beginning, asked), clocks.GetElapsedTime(_beginning, now), live);
+        var verdict = _comparison.Judge(
+            wall,
+            clocks.GetElapsedTime(_beginning, asked),
+            clocks.GetElapsedTime(_beginning, now),
+            live
+        );
         if (verdict.Agreed is { } agreed && (mayBegin || time.IsSettled))
         {
             time.Follow(agreed, now);
@@ -79,8 +99,9 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
     }
 
     /// <summary>
-    /// Raises this node's timestamps to those that other nodes gave out while the clocks were wrong. It ignores nodes whose clock is off. It also ignores
-    /// timestamps so far ahead that no node could write any more, unless this node's are as far ahead.
+    /// Raises this node's timestamps to those that other nodes gave out while the clocks were wrong. It ignores nodes
+    /// whose clock is off. It also ignores timestamps so far ahead that no node could write any more, unless this
+    /// node's are as far ahead.
     /// </summary>
     private void FollowTimestamps(ClockVerdict verdict, DateTimeOffset agreed, IReadOnlyCollection<string> live)
     {
@@ -94,11 +115,17 @@ public sealed class ClockAgreement(string node, TimeProvider clocks, DatabaseTim
                 continue;
             }
 
-            // A lower bound for the other node's present timestamps. So two nodes that follow each other do not push each other ahead.
+            // A lower bound for the other node's present timestamps. So two nodes that follow each other do not push
+            // each other ahead.
             var since = clocks.GetElapsedTime(known.At);
             var shown = known.Timestamps + (since * DatabaseTime.SpeedAt(known.Timestamps - agreed));
-            AreTimestampsApart |= since < ClockComparison.ReadingLifetime && (time.GetUtcNow() - shown).Duration() > maxOffset;
-            if (verdict.FindOff(other) is null && shown - agreed > maxOffset && (shown - agreed <= DatabaseTime.MaxLead || time.Lead > DatabaseTime.MaxLead))
+            AreTimestampsApart |=
+                since < ClockComparison.ReadingLifetime && (time.GetUtcNow() - shown).Duration() > maxOffset;
+            if (
+                verdict.FindOff(other) is null
+                && shown - agreed > maxOffset
+                && (shown - agreed <= DatabaseTime.MaxLead || time.Lead > DatabaseTime.MaxLead)
+            )
                 time.RaiseTo(shown);
             isAnotherBehind |= since > ClockComparison.ReadingLifetime || time.GetUtcNow() - shown > maxOffset / 2;
         }

@@ -1,14 +1,17 @@
 namespace GrainDb.Engine.Time;
 
 /// <summary>
-/// The time that a node's timestamps follow. It is the wall clock while the nodes agree with it. It never goes back, and never follows a jump of this node's
-/// wall clock alone.
+/// The time that a node's timestamps follow. It is the wall clock while the nodes agree with it. It never goes back,
+/// and never follows a jump of this node's wall clock alone.
 /// <para>
-/// There are two times, which the monotonic clock advances between calls of <see cref="Follow"/>: the agreed time of the nodes, and the shown time. If the
-/// wall clocks were ahead and have been corrected, the shown time is ahead of the agreed one (<see cref="Lead"/>). It then runs slightly slower until both are
-/// equal. So intervals between timestamps stay accurate within <see cref="CatchUp"/>.
+/// There are two times, which the monotonic clock advances between calls of <see cref="Follow"/>: the agreed time of
+/// the nodes, and the shown time. If the wall clocks were ahead and have been corrected, the shown time is ahead of the
+/// agreed one (<see cref="Lead"/>). It then runs slightly slower until both are equal. So intervals between timestamps
+/// stay accurate within <see cref="CatchUp"/>.
 /// </para>
-/// <para>Thread-safe. Reading takes no lock. Timers and the monotonic clock are those of the underlying provider.</para>
+/// <para>
+/// Thread-safe. Reading takes no lock. Timers and the monotonic clock are those of the underlying provider.
+/// </para>
 /// </summary>
 public sealed class DatabaseTime : TimeProvider
 {
@@ -18,7 +21,10 @@ public sealed class DatabaseTime : TimeProvider
     /// <summary>By how many seconds the shown time falls back in each second while it is ahead.</summary>
     public const double CatchUp = 0.02;
 
-    /// <summary>Does the same beyond <see cref="MaxLead"/>. No writes happen there whose expiry the faster correction could distort.</summary>
+    /// <summary>
+    /// Does the same beyond <see cref="MaxLead"/>. No writes happen there whose expiry the faster correction could
+    /// distort.
+    /// </summary>
     public const double CatchUpBeyondMaxLead = 0.5;
 
     /// <summary>How long a jump is remembered: longer than any transaction that began before it.</summary>
@@ -63,7 +69,9 @@ public sealed class DatabaseTime : TimeProvider
     /// <summary>How many seconds the shown time advances in a second while it is ahead.</summary>
     public static double SpeedAt(TimeSpan lead) => 1 - (lead > MaxLead ? CatchUpBeyondMaxLead : CatchUp);
 
-    /// <summary>Whether <see cref="Follow"/> was called. Before that, no other node has confirmed the wall clock.</summary>
+    /// <summary>
+    /// Whether <see cref="Follow"/> was called. Before that, no other node has confirmed the wall clock.
+    /// </summary>
     public bool IsSettled => _isSettled;
 
     /// <summary>The time on which the nodes agree. It equals this node's wall clock unless that is wrong.</summary>
@@ -90,8 +98,8 @@ public sealed class DatabaseTime : TimeProvider
     }
 
     /// <summary>
-    /// Whether the shown time may recently have been ahead of another node's by more than the maximum offset, because it jumped or the other node did not
-    /// follow.
+    /// Whether the shown time may recently have been ahead of another node's by more than the maximum offset, because
+    /// it jumped or the other node did not follow.
     /// </summary>
     public bool IsApart
     {
@@ -121,11 +129,12 @@ public sealed class DatabaseTime : TimeProvider
     public override long GetTimestamp() => _clocks.GetTimestamp();
 
     /// <inheritdoc/>
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => _clocks.CreateTimer(callback, state, dueTime, period);
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        _clocks.CreateTimer(callback, state, dueTime, period);
 
     /// <summary>
-    /// Sets the time to the agreed one. Only the first call can set it back. Without an agreement the host does not call this, and the time continues by the
-    /// monotonic clock.
+    /// Sets the time to the agreed one. Only the first call can set it back. Without an agreement the host does not
+    /// call this, and the time continues by the monotonic clock.
     /// </summary>
     /// <param name="agreed">The agreed time at <paramref name="asOf"/>.</param>
     /// <param name="asOf">Monotonic timestamp of the agreement.</param>
@@ -140,7 +149,8 @@ public sealed class DatabaseTime : TimeProvider
     }
 
     /// <summary>
-    /// Raises the shown time to at least <paramref name="least"/>, because this node, or another one with a correct clock, has given out timestamps up to it.
+    /// Raises the shown time to at least <paramref name="least"/>, because this node, or another one with a correct
+    /// clock, has given out timestamps up to it.
     /// </summary>
     public void RaiseTo(DateTimeOffset least)
     {

@@ -13,11 +13,14 @@ public readonly struct TimeBudget(TimeProvider time, TimeSpan timeout)
     /// <summary>The time since the budget was created.</summary>
     public TimeSpan Elapsed => time.GetElapsedTime(_started);
 
-    /// <summary>The remaining time. Never negative: a wait takes -1 ms as "forever" and throws for smaller values.</summary>
+    /// <summary>
+    /// The remaining time. Never negative: a wait takes -1 ms as "forever" and throws for smaller values.
+    /// </summary>
     public TimeSpan Left => timeout - Elapsed is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>The timeout for a call to another node, so that its answer still arrives in time.</summary>
-    public TimeSpan LeftForCallee => Left is var left && left / 4 < AnswerMargin ? left - (left / 4) : left - AnswerMargin;
+    public TimeSpan LeftForCallee =>
+        Left is var left && left / 4 < AnswerMargin ? left - (left / 4) : left - AnswerMargin;
 
     /// <summary>Whether no time remains.</summary>
     public bool IsOver => Left == TimeSpan.Zero;

@@ -13,9 +13,14 @@ internal static class WriteRefusal
         if (lead <= DatabaseTime.MaxLead)
             return null;
         var wait = (lead - DatabaseTime.MaxLead) / DatabaseTime.CatchUpBeyondMaxLead;
-        return Failure.NotApplied(ErrorCode.Unavailable, string.Create(
-            CultureInfo.InvariantCulture,
-            $"timestamps are {lead.TotalHours:0.0} h ahead of the nodes' clocks; writes are refused beyond {DatabaseTime.MaxLead.TotalHours:0} h. "
-            + $"If the clocks are wrong now, correct them. If they were ahead before, writes resume in {wait.TotalHours:0.0} h."));
+        return Failure.NotApplied(
+            ErrorCode.Unavailable,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"timestamps are {lead.TotalHours:0.0} h ahead of the nodes' clocks; "
+                    + $"writes are refused beyond {DatabaseTime.MaxLead.TotalHours:0} h. If the clocks are wrong now, "
+                    + $"correct them. If they were ahead before, writes resume in {wait.TotalHours:0.0} h."
+            )
+        );
     }
 }

@@ -3,8 +3,9 @@ using GrainDb.Engine.Ring;
 namespace GrainDb.Engine.Topology;
 
 /// <summary>
-/// Gives followers from overfull nodes to nodes with too few replicas. The placement of each keyspace gives a node its exact share of leaders, but followers
-/// come from the walk around the ring. Over many keyspaces that leaves nodes up to a fifth off. Pure and deterministic.
+/// Gives followers from overfull nodes to nodes with too few replicas. The placement of each keyspace gives a node its
+/// exact share of leaders, but followers come from the walk around the ring. Over many keyspaces that leaves nodes up
+/// to a fifth off. Pure and deterministic.
 /// </summary>
 public static class FollowerBalance
 {
@@ -13,20 +14,34 @@ public static class FollowerBalance
 
     /// <summary>Evens out the targets. Leaders stay, and ranges that move anyway are preferred.</summary>
     /// <param name="ring">The nodes that take ranges.</param>
-    /// <param name="ranges">All ranges: the nodes that hold each now, and those that should, preferred leader first. Targets are changed.</param>
+    /// <param name="ranges">
+    /// All ranges: the nodes that hold each now, and those that should, preferred leader first. Targets are changed.
+    /// </param>
     public static void Even(HashRing ring, IReadOnlyList<(IReadOnlyCollection<string> Holders, string[] Target)> ranges)
     {
         ArgumentNullException.ThrowIfNull(ring);
         ArgumentNullException.ThrowIfNull(ranges);
-        var places = ranges.SelectMany(range => range.Target).CountBy(name => name, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
+        var places = ranges
+            .SelectMany(range => range.Target)
+            .CountBy(name => name, StringComparer.Ordinal)
+            .ToDictionary(StringComparer.Ordinal);
         var shares = Shares(ring, ranges.Count, ring.Nodes.Sum(node => places.GetValueOrDefault(node.Name)));
         var stuck = new HashSet<(string, string)>();
         while (true)
         {
             double Excess(string name) => places.GetValueOrDefault(name) - shares[name];
             var over = ring.Nodes.Select(node => node.Name).MaxBy(Excess);
-            var under = ring.Nodes.Select(node => node.Name).Where(name => !stuck.Contains((over!, name))).MinBy(Excess);
-            if (over is null || under is null || Excess(over) < 1 || Excess(under) > -1 || Math.Max(Excess(over) / shares[over], -Excess(under) / shares[under]) <= Tolerance)
+            var under = ring
+                .Nodes.Select(node => node.Name)
+                .Where(name => !stuck.Contains((over!, name)))
+                .MinBy(Excess);
+            if (
+                over is null
+                || under is null
+                || Excess(over) < 1
+                || Excess(under) > -1
+                || Math.Max(Excess(over) / shares[over], -Excess(under) / shares[under]) <= Tolerance
+            )
                 return;
             if (!TryGive(ranges, over, under))
             {
@@ -39,7 +54,10 @@ public static class FollowerBalance
         }
     }
 
-    /// <summary>What each node should hold by its weight. It can hold each range only once, so the others share what is too much for one.</summary>
+    /// <summary>
+    /// What each node should hold by its weight. It can hold each range only once, so the others share what is too much
+    /// for one.
+    /// </summary>
     private static Dictionary<string, double> Shares(HashRing ring, int ranges, int replicas)
     {
         var shares = new Dictionary<string, double>(StringComparer.Ordinal);
@@ -55,7 +73,11 @@ public static class FollowerBalance
         return shares;
     }
 
-    private static bool TryGive(IReadOnlyList<(IReadOnlyCollection<string> Holders, string[] Target)> ranges, string from, string to)
+    private static bool TryGive(
+        IReadOnlyList<(IReadOnlyCollection<string> Holders, string[] Target)> ranges,
+        string from,
+        string to
+    )
     {
         var best = ranges
             .Where(range => Array.IndexOf(range.Target, from) > 0 && Array.IndexOf(range.Target, to) < 0)

@@ -3,11 +3,16 @@ namespace GrainDb.Engine.Topology;
 /// <summary>
 /// Leads the voters of a strong range to the nodes that should hold it. Pure. What holds:
 /// <list type="bullet">
-/// <item>A change adds at most one voter to several, and removes at most one. The range's row in the meta range follows after each change, and only nodes in the row can lead. So
-/// if the leader dies before it wrote the row, another voter of a quorum is still in it.</item>
+/// <item>
+/// A change adds at most one voter to several, and removes at most one. The range's row in the meta range follows after
+/// each change, and only nodes in the row can lead. So if the leader dies before it wrote the row, another voter of a
+/// quorum is still in it.
+/// </item>
 /// <item>A majority of the new voters is up.</item>
-/// <item>A leader stays a voter through every change that it makes, so that it can finish and record it. Where it should leave, it hands the range to a voter that
-/// stays, and that one makes the last change.</item>
+/// <item>
+/// A leader stays a voter through every change that it makes, so that it can finish and record it. Where it should
+/// leave, it hands the range to a voter that stays, and that one makes the last change.
+/// </item>
 /// </list>
 /// </summary>
 public static class VoterSteps
@@ -20,12 +25,25 @@ public static class VoterSteps
     /// <param name="canTakeOver">Whether a voter could lead now.</param>
     /// <returns>The nodes that should vote after the next change; null when this leader has none to make now.</returns>
     public static IReadOnlyList<string>? Next(
-        IReadOnlyList<string> voters, string leader, IReadOnlyList<string> target, Func<string, bool> isUp, Func<string, bool> canTakeOver) =>
-        Next(voters, leader, target, isUp, canTakeOver, _ => null);
+        IReadOnlyList<string> voters,
+        string leader,
+        IReadOnlyList<string> target,
+        Func<string, bool> isUp,
+        Func<string, bool> canTakeOver
+    ) => Next(voters, leader, target, isUp, canTakeOver, _ => null);
 
-    /// <summary>The same over regions. A voter is replaced by one of its own region where that is possible, so that no region gets a majority on the way.</summary>
+    /// <summary>
+    /// The same over regions. A voter is replaced by one of its own region where that is possible, so that no region
+    /// gets a majority on the way.
+    /// </summary>
     public static IReadOnlyList<string>? Next(
-        IReadOnlyList<string> voters, string leader, IReadOnlyList<string> target, Func<string, bool> isUp, Func<string, bool> canTakeOver, Func<string, string?> regionOf)
+        IReadOnlyList<string> voters,
+        string leader,
+        IReadOnlyList<string> target,
+        Func<string, bool> isUp,
+        Func<string, bool> canTakeOver,
+        Func<string, string?> regionOf
+    )
     {
         ArgumentNullException.ThrowIfNull(regionOf);
         ArgumentNullException.ThrowIfNull(voters);
@@ -33,7 +51,10 @@ public static class VoterSteps
         ArgumentNullException.ThrowIfNull(isUp);
         ArgumentNullException.ThrowIfNull(canTakeOver);
         var staysLeader = target.Contains(leader, StringComparer.Ordinal);
-        if (target.Count == 0 || (!staysLeader && voters.Any(name => target.Contains(name, StringComparer.Ordinal) && canTakeOver(name))))
+        if (
+            target.Count == 0
+            || (!staysLeader && voters.Any(name => target.Contains(name, StringComparer.Ordinal) && canTakeOver(name)))
+        )
             return null;
         var coming = target.Except(voters, StringComparer.Ordinal).ToList();
         var joining = coming.Where(isUp).ToList();
@@ -44,8 +65,10 @@ public static class VoterSteps
         if (coming.Count > 0 && joining.Count == 0)
             return null;
 
-        // With fewer voters than wanted, one is added and none removed. Otherwise voters that are down are removed first.
-        var leaving = voters.Except(target, StringComparer.Ordinal)
+        // With fewer voters than wanted, one is added and none removed. Otherwise voters that are down are removed
+        // first.
+        var leaving = voters
+            .Except(target, StringComparer.Ordinal)
             .Where(name => name != leader)
             .OrderBy(isUp)
             .ThenByDescending(name => joining.Exists(other => regionOf(other) == regionOf(name)))
@@ -54,7 +77,11 @@ public static class VoterSteps
             leaving = null;
         if (joining.Count == 0 && leaving is null)
             return null;
-        string[] next = [.. voters.Where(name => name != leaving), .. joining.OrderByDescending(name => leaving is not null && regionOf(name) == regionOf(leaving)).Take(1)];
+        string[] next =
+        [
+            .. voters.Where(name => name != leaving),
+            .. joining.OrderByDescending(name => leaving is not null && regionOf(name) == regionOf(leaving)).Take(1),
+        ];
         return next.Count(name => name == leader || isUp(name)) * 2 > next.Length ? next : null;
     }
 }

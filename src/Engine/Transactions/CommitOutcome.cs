@@ -27,26 +27,52 @@ internal sealed record CommitOutcome
     /// <summary>The result of an earlier transaction for the same request. This transaction is then aborted.</summary>
     public IdempotencyRecord? Repeated { get; init; }
 
-    public static CommitOutcome Committed(Timestamp at) => new() { Status = TransactionStatus.Committed, CommitTimestamp = at };
+    public static CommitOutcome Committed(Timestamp at) =>
+        new() { Status = TransactionStatus.Committed, CommitTimestamp = at };
 
     public static CommitOutcome Aborted(Failure why) => new() { Status = TransactionStatus.Aborted, Failure = why };
 
     public static CommitOutcome RepeatedAs(IdempotencyRecord record) =>
-        new() { Status = TransactionStatus.Aborted, Repeated = record, CommitTimestamp = record.Version };
+        new()
+        {
+            Status = TransactionStatus.Aborted,
+            Repeated = record,
+            CommitTimestamp = record.Version,
+        };
 
-    public static CommitOutcome Unknown(TransactionId transaction) => new()
-    {
-        Status = TransactionStatus.Unknown,
-        Failure = Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {transaction} was not decided in time; ask for its status") with { Transaction = transaction },
-    };
+    public static CommitOutcome Unknown(TransactionId transaction) =>
+        new()
+        {
+            Status = TransactionStatus.Unknown,
+            Failure = Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"transaction {transaction} was not decided in time; ask for its status"
+            ) with
+            {
+                Transaction = transaction,
+            },
+        };
 
     /// <summary>The anchor may have committed, and its region is unreachable now.</summary>
-    public static CommitOutcome CutOff(TransactionId transaction, Failure why) => new()
-    {
-        Status = TransactionStatus.Unknown,
-        Failure = Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {transaction} may be committed: {why.Detail}; ask for its status") with { Transaction = transaction },
-    };
+    public static CommitOutcome CutOff(TransactionId transaction, Failure why) =>
+        new()
+        {
+            Status = TransactionStatus.Unknown,
+            Failure = Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"transaction {transaction} may be committed: {why.Detail}; ask for its status"
+            ) with
+            {
+                Transaction = transaction,
+            },
+        };
 
     /// <summary>Returns the client's answer.</summary>
-    public CommitResult ToResult() => new() { Failure = Failure, CommitTimestamp = CommitTimestamp, IsRepeated = Repeated is not null };
+    public CommitResult ToResult() =>
+        new()
+        {
+            Failure = Failure,
+            CommitTimestamp = CommitTimestamp,
+            IsRepeated = Repeated is not null,
+        };
 }

@@ -4,7 +4,10 @@ using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Engine.Transactions;
 
-/// <summary>Converts the keys in failures. Ranges name routing keys without a keyspace, but clients know keyspaces and their own keys.</summary>
+/// <summary>
+/// Converts the keys in failures. Ranges name routing keys without a keyspace, but clients know keyspaces and their own
+/// keys.
+/// </summary>
 public static class ConflictKeys
 {
     /// <summary>The most keys in one failure.</summary>
@@ -17,6 +20,17 @@ public static class ConflictKeys
         ArgumentNullException.ThrowIfNull(keyspace);
         return failure.Keys.Count == 0
             ? failure
-            : failure with { Keys = [.. failure.Keys.Take(MaxNamed).Select(key => new ConflictKey(keyspace.Name, RoutingKey.ToUserKey(keyspace.Partitioning, key.Key)))] };
+            : failure with
+            {
+                Keys =
+                [
+                    .. failure
+                        .Keys.Take(MaxNamed)
+                        .Select(key => new ConflictKey(
+                            keyspace.Name,
+                            RoutingKey.ToUserKey(keyspace.Partitioning, key.Key)
+                        )),
+                ],
+            };
     }
 }

@@ -36,10 +36,16 @@ public sealed record CoordinatorContext
     /// <summary>Returns random numbers, for transaction ids and jitter.</summary>
     public required Func<ulong> Random { get; init; }
 
-    /// <summary>Whether the leader of a range is on this node. Such a range is the best anchor, because its decision needs no network.</summary>
+    /// <summary>
+    /// Whether the leader of a range is on this node. Such a range is the best anchor, because its decision needs no
+    /// network.
+    /// </summary>
     public Func<RangeId, bool> IsLedHere { get; init; } = static _ => false;
 
-    /// <summary>How little a cut between regions hurts if a range is the anchor. The highest rank wins, before <see cref="IsLedHere"/>.</summary>
+    /// <summary>
+    /// How little a cut between regions hurts if a range is the anchor. The highest rank wins, before
+    /// <see cref="IsLedHere"/>.
+    /// </summary>
     public Func<RangeId, int> AnchorRank { get; init; } = static _ => 0;
 
     /// <summary>Returns the unreachable region without which a range has no majority; null if there is none.</summary>
@@ -52,16 +58,22 @@ public sealed record CoordinatorContext
     public Func<bool> AreClocksFar { get; init; } = static () => false;
 
     /// <summary>
-    /// Reads the clocks of all other nodes. Returns the highest timestamp that one of them knows, zero if there are no others, or null if a node did not
-    /// answer.
+    /// Reads the clocks of all other nodes. Returns the highest timestamp that one of them knows, zero if there are no
+    /// others, or null if a node did not answer.
     /// </summary>
     public Func<Task<Timestamp?>> ReadClocks { get; init; } = static () => Task.FromResult<Timestamp?>(null);
 
     /// <summary>Whether every node of the cluster can read prepare records that contain an expiry.</summary>
     public Func<bool> PreparesExpiry { get; init; } = static () => true;
 
-    /// <summary>Finds a keyspace. The failure says that it does not exist, or that this cannot be determined now.</summary>
-    public async ValueTask<(IKeyspaceRoutes? Routes, Failure? Failure)> FindKeyspaceAsync(string keyspace, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>
+    /// Finds a keyspace. The failure says that it does not exist, or that this cannot be determined now.
+    /// </summary>
+    public async ValueTask<(IKeyspaceRoutes? Routes, Failure? Failure)> FindKeyspaceAsync(
+        string keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         try
         {

@@ -1,6 +1,9 @@
 namespace GrainDb.Engine.Transactions;
 
-/// <summary>Deliberate errors of coordinators and recovery, named as in the model of the protocol if it has them. See <c>DeliberateError</c>.</summary>
+/// <summary>
+/// Deliberate errors of coordinators and recovery, named as in the model of the protocol if it has them. See
+/// <c>DeliberateError</c>.
+/// </summary>
 internal static class CoordinatorFaults
 {
 #if DEBUG
@@ -10,28 +13,20 @@ internal static class CoordinatorFaults
 #endif
         // The coordinator tells participants of the commit before it is decided.
         ResolveBeforeDecision = new(),
-
         // The coordinator tells the anchor that a commit is settled before the other participants have confirmed it.
         SettleEarly = new(),
-
         // The coordinator tells the client of the commit before it is decided.
         AckBeforeDecision = new(),
-
         // The snapshot moves up without a check for changes.
         SkipRefresh = new(),
-
         // The coordinator does not tell the anchor the other prepare timestamps.
         ForgetPrepareTimestamps = new(),
-
         // Recovery aborts old transactions without asking the anchor.
         RecoverWithoutAnchor = new(),
-
         // The commit does not validate the reads of a serializable transaction.
         NoReadValidation = new(),
-
         // A prepare without an answer counts as prepared.
         AssumePrepared = new(),
-
         // A read-only transaction uses its own node's clock for its snapshot.
         TrustOwnClock = new();
 }

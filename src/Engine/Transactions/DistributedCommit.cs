@@ -7,24 +7,27 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Commits one transaction. One of its ranges, the *anchor*, decides. With a single range, one command checks and writes. With several: (1) All others prepare
-/// in parallel, each with its own timestamp. (2) The anchor commits its part, with a higher timestamp; this record is the commit point. (3) The client gets the
-/// answer, and the other ranges get the decision. (4) When all have confirmed it, the anchor is told and may forget the commit. (This is the last agent of Gray
-/// and Reuter, "Transaction Processing", 7.5.)
+/// Commits one transaction. One of its ranges, the *anchor*, decides. With a single range, one command checks and
+/// writes. With several: (1) All others prepare in parallel, each with its own timestamp. (2) The anchor commits its
+/// part, with a higher timestamp; this record is the commit point. (3) The client gets the answer, and the other ranges
+/// get the decision. (4) When all have confirmed it, the anchor is told and may forget the commit. (This is the last
+/// agent of Gray and Reuter, "Transaction Processing", 7.5.)
 /// <para>
-/// Only this machine asks the anchor to commit. So before it has asked, every failure is a certain abort. It then tells the participants at once, and the
-/// anchor logs the abort only if one of them does not confirm. After it has asked, only the anchor knows the outcome. To abort the transaction then, the anchor
-/// must log the abort first; if it had already committed, it returns the commit. The same holds for a transaction with a single range.
+/// Only this machine asks the anchor to commit. So before it has asked, every failure is a certain abort. It then tells
+/// the participants at once, and the anchor logs the abort only if one of them does not confirm. After it has asked,
+/// only the anchor knows the outcome. To abort the transaction then, the anchor must log the abort first; if it had
+/// already committed, it returns the commit. The same holds for a transaction with a single range.
 /// </para>
 /// <para>
-/// After a crash before step 2, any node that meets an intent lets the anchor abort. After step 2, any node that asks the anchor finds the commit and continues
-/// with step 3, and so does the anchor itself.
+/// After a crash before step 2, any node that meets an intent lets the anchor abort. After step 2, any node that asks
+/// the anchor finds the commit and continues with step 3, and so does the anchor itself.
 /// </para>
 /// </summary>
 internal sealed class DistributedCommit
 {
     /// <summary>
-    /// How long an abort waits for its participants before the client gets the answer, so that the client's next attempt does not meet the remaining intents.
+    /// How long an abort waits for its participants before the client gets the answer, so that the client's next
+    /// attempt does not meet the remaining intents.
     /// </summary>
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -43,22 +46,29 @@ internal sealed class DistributedCommit
     /// <param name="context">The node's context.</param>
     /// <param name="transaction">The transaction.</param>
     /// <param name="participants">The participants. At least one of them writes.</param>
-    public DistributedCommit(CoordinatorContext context, TransactionId transaction, IReadOnlyList<CommitParticipant> participants)
+    public DistributedCommit(
+        CoordinatorContext context,
+        TransactionId transaction,
+        IReadOnlyList<CommitParticipant> participants
+    )
     {
         (_context, _transaction, _deadline) = (context, transaction, TransactionDeadline.Of(transaction));
-        _anchor = participants.Where(participant => participant.Work.Writes.Length > 0).MaxBy(writer => (context.AnchorRank(writer.Range), context.IsLedHere(writer.Range)))!;
+        _anchor = participants
+            .Where(participant => participant.Work.Writes.Length > 0)
+            .MaxBy(writer => (context.AnchorRank(writer.Range), context.IsLedHere(writer.Range)))!;
         _others = [.. participants.Where(participant => participant != _anchor)];
         _otherRanges = [.. _others.Select(other => other.Range)];
     }
 
     /// <summary>
-    /// Whether nothing was committed because the only range was split, so that the same id may be committed after its work is divided anew. With several ranges, some
-    /// of them have been told of an abort.
+    /// Whether nothing was committed because the only range was split, so that the same id may be committed after its
+    /// work is divided anew. With several ranges, some of them have been told of an abort.
     /// </summary>
     public bool MayDivideAnew(CommitOutcome outcome) => _others.Length == 0 && IsDividedAnew(outcome.Failure);
 
     /// <summary>Whether a range refused its part because the range was split after the work was divided.</summary>
-    public static bool IsDividedAnew(Failure? failure) => failure is { Code: ErrorCode.TransactionConflict, Conflict: ConflictReason.Split, Outcome: Outcome.NotApplied };
+    public static bool IsDividedAnew(Failure? failure) =>
+        failure is { Code: ErrorCode.TransactionConflict, Conflict: ConflictReason.Split, Outcome: Outcome.NotApplied };
 
     /// <summary>Commits. Completes when the outcome is certain or the time is up.</summary>
     /// <param name="budget">The time for the commit.</param>
@@ -66,7 +76,13 @@ internal sealed class DistributedCommit
     {
         if (_others.Length == 0)
             return await CommitAsync(Timestamp.Zero, budget);
-        if ((WhyCutOff(_anchor.Range) ?? _otherRanges.Select(WhyCutOff).FirstOrDefault(failure => failure is not null)) is { } cutOff)
+        if (
+            (
+                WhyCutOff(_anchor.Range)
+                ?? _otherRanges.Select(WhyCutOff).FirstOrDefault(failure => failure is not null)
+            ) is
+            { } cutOff
+        )
             return CommitOutcome.Aborted(cutOff); // before any range locks a key
         _context.Commits.Add(_transaction);
         try
@@ -85,10 +101,18 @@ internal sealed class DistributedCommit
     {
         var decision = await AbortAsync(isPrepared: false, timeout);
         return decision.Failure is null
-            ? await FinishAsync(ToOutcome(decision, Failure.NotApplied(ErrorCode.TransactionConflict, $"transaction {_transaction} was not decided in time and is aborted") with
-            {
-                Conflict = ConflictReason.Aborted,
-            }))
+            ? await FinishAsync(
+                ToOutcome(
+                    decision,
+                    Failure.NotApplied(
+                        ErrorCode.TransactionConflict,
+                        $"transaction {_transaction} was not decided in time and is aborted"
+                    ) with
+                    {
+                        Conflict = ConflictReason.Aborted,
+                    }
+                )
+            )
             : CommitOutcome.Unknown(_transaction);
     }
 
@@ -107,26 +131,37 @@ internal sealed class DistributedCommit
         return CoordinatorFaults.AckBeforeDecision ? Committed(prepared.Timestamp) : await deciding;
     }
 
-    private Failure? WhyCutOff(RangeId range) => _context.UnreachableRegionOf(range) is { } region
-        ? Failure.NotApplied(ErrorCode.RegionUnreachable, $"the transaction needs range {range}, and no node of region {region} answers")
-        : null;
+    private Failure? WhyCutOff(RangeId range) =>
+        _context.UnreachableRegionOf(range) is { } region
+            ? Failure.NotApplied(
+                ErrorCode.RegionUnreachable,
+                $"the transaction needs range {range}, and no node of region {region} answers"
+            )
+            : null;
 
-    private async Task<CommitOutcome> DecideAsync(Timestamp after, TimeBudget budget) => await FinishAsync(await CommitAsync(after, budget));
+    private async Task<CommitOutcome> DecideAsync(Timestamp after, TimeBudget budget) =>
+        await FinishAsync(await CommitAsync(after, budget));
 
     /// <summary>Sends the decision to the ranges that need it.</summary>
     private async Task<CommitOutcome> FinishAsync(CommitOutcome outcome)
     {
         if (_others.Length > 0 && outcome.Status == TransactionStatus.Committed)
-            _ = TransactionRecovery.FinishAsync(_context.Resolutions, new Resolution(_transaction, outcome.CommitTimestamp), _otherRanges, _anchor.Range);
+            _ = TransactionRecovery.FinishAsync(
+                _context.Resolutions,
+                new Resolution(_transaction, outcome.CommitTimestamp),
+                _otherRanges,
+                _anchor.Range
+            );
         else if (outcome.Status == TransactionStatus.Aborted)
             await AbandonAsync(_otherRanges);
         return outcome;
     }
 
     /// <summary>
-    /// Commits in the anchor, and repeats attempts without an answer. A refusal after such an attempt is not final, because the earlier attempt may still
-    /// arrive. So the anchor is then asked to abort, and its answer holds for all attempts. A refusal because of the deadline is final too. If other ranges
-    /// have prepared, every refusal is confirmed in this way: the reason for it may disappear, and the network may deliver the same request again.
+    /// Commits in the anchor, and repeats attempts without an answer. A refusal after such an attempt is not final,
+    /// because the earlier attempt may still arrive. So the anchor is then asked to abort, and its answer holds for all
+    /// attempts. A refusal because of the deadline is final too. If other ranges have prepared, every refusal is
+    /// confirmed in this way: the reason for it may disappear, and the network may deliver the same request again.
     /// </summary>
     private async Task<CommitOutcome> CommitAsync(Timestamp after, TimeBudget budget)
     {
@@ -140,9 +175,18 @@ internal sealed class DistributedCommit
                 return CommitOutcome.RepeatedAs(repeated);
             if (answer.Failure is not { } failure)
                 return Committed(answer.CommitTimestamp);
-            var (isRefused, isTaken) = (failure.Outcome == Outcome.NotApplied, failure.Code is not (ErrorCode.Unavailable or ErrorCode.Overloaded));
+            var (isRefused, isTaken) = (
+                failure.Outcome == Outcome.NotApplied,
+                failure.Code is not (ErrorCode.Unavailable or ErrorCode.Overloaded)
+            );
             mayHaveHappened |= !isRefused;
-            if (isRefused && (failure.Code == ErrorCode.TransactionExpired || (!mayHaveHappened && !(isTaken && _others.Length > 0))))
+            if (
+                isRefused
+                && (
+                    failure.Code == ErrorCode.TransactionExpired
+                    || (!mayHaveHappened && !(isTaken && _others.Length > 0))
+                )
+            )
                 return CommitOutcome.Aborted(Refusal(_anchor, refused ?? failure));
             if (isRefused && isTaken)
             {
@@ -152,7 +196,9 @@ internal sealed class DistributedCommit
                 if (decision.Failure is null)
                     return ToOutcome(decision, Refusal(_anchor, refused));
                 if (decision.Failure.Code == ErrorCode.RegionUnreachable && failure.Code == ErrorCode.RegionUnreachable)
-                    return mayHaveHappened ? CommitOutcome.CutOff(_transaction, decision.Failure) : CommitOutcome.Aborted(Refusal(_anchor, refused));
+                    return mayHaveHappened
+                        ? CommitOutcome.CutOff(_transaction, decision.Failure)
+                        : CommitOutcome.Aborted(Refusal(_anchor, refused));
             }
 
             if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter())))
@@ -162,19 +208,25 @@ internal sealed class DistributedCommit
 
     /// <summary>Lets the anchor abort the transaction unless it has committed.</summary>
     private ValueTask<RangeDecision> AbortAsync(bool isPrepared, TimeSpan timeout) =>
-        _context.Ranges.DecideAsync(_anchor.Range, new RangeDecide(_transaction, _deadline, Aborts: true, isPrepared), timeout);
+        _context.Ranges.DecideAsync(
+            _anchor.Range,
+            new RangeDecide(_transaction, _deadline, Aborts: true, isPrepared),
+            timeout
+        );
 
-    private CommitOutcome ToOutcome(RangeDecision decision, Failure whyAborted) => decision.Outcome switch
-    {
-        null => CommitOutcome.Unknown(_transaction),
-        { IsZero: true } => CommitOutcome.Aborted(whyAborted),
-        { } committed => Committed(committed),
-    };
+    private CommitOutcome ToOutcome(RangeDecision decision, Failure whyAborted) =>
+        decision.Outcome switch
+        {
+            null => CommitOutcome.Unknown(_transaction),
+            { IsZero: true } => CommitOutcome.Aborted(whyAborted),
+            { } committed => Committed(committed),
+        };
 
     private readonly record struct Prepared(CommitOutcome? Refused, Timestamp Timestamp, List<RangeId> MayHoldIntents);
 
     /// <summary>
-    /// Prepares all other ranges. Returns after the first refusal. Ranges that have not answered by then may still prepare, so they get the abort too.
+    /// Prepares all other ranges. Returns after the first refusal. Ranges that have not answered by then may still
+    /// prepare, so they get the abort too.
     /// </summary>
     private async Task<Prepared> PrepareAllAsync(TimeBudget budget)
     {
@@ -202,14 +254,24 @@ internal sealed class DistributedCommit
         return new Prepared(refused, highest, mayHoldIntents);
     }
 
-    /// <summary>Prepares a range. Idempotent, so an attempt without an answer is repeated, perhaps with a new leader.</summary>
-    private async Task<(CommitParticipant Participant, PrepareResult Answer, bool MayHoldIntents)> PrepareAsync(CommitParticipant participant, RangeId[] participants, TimeBudget budget)
+    /// <summary>
+    /// Prepares a range. Idempotent, so an attempt without an answer is repeated, perhaps with a new leader.
+    /// </summary>
+    private async Task<(CommitParticipant Participant, PrepareResult Answer, bool MayHoldIntents)> PrepareAsync(
+        CommitParticipant participant,
+        RangeId[] participants,
+        TimeBudget budget
+    )
     {
         var mayHold = false;
         var work = ToPrepare(participant.Work);
         for (var failed = 1; ; failed++)
         {
-            var answer = await _context.Ranges.PrepareAsync(participant.Range, new RangePrepare(work, participants), budget.Left);
+            var answer = await _context.Ranges.PrepareAsync(
+                participant.Range,
+                new RangePrepare(work, participants),
+                budget.Left
+            );
             if (answer.Repeated is not null || answer.Failure is null)
                 return (participant, answer, MayHoldIntents: mayHold || answer.Repeated is null);
             mayHold |= answer.Failure.Outcome != Outcome.NotApplied;
@@ -223,8 +285,9 @@ internal sealed class DistributedCommit
     }
 
     /// <summary>
-    /// Aborts in all ranges that may have prepared. If one of them does not confirm soon, the anchor logs the abort, so that readers of the remaining intents
-    /// need not wait until these are old. The answer does not wait for ranges in unreachable regions.
+    /// Aborts in all ranges that may have prepared. If one of them does not confirm soon, the anchor logs the abort, so
+    /// that readers of the remaining intents need not wait until these are old. The answer does not wait for ranges in
+    /// unreachable regions.
     /// </summary>
     private async Task AbandonAsync(IReadOnlyList<RangeId> mayHoldIntents)
     {
@@ -235,7 +298,11 @@ internal sealed class DistributedCommit
         if (cutOff.Length > 0)
             _ = _context.Resolutions.ResolveAsync(abort, cutOff);
         var resolving = _context.Resolutions.ResolveAsync(abort, [.. mayHoldIntents.Except(cutOff)]);
-        if (await Task.WhenAny(resolving, Task.Delay(AbortTimeout, _context.Time)) != resolving || !await resolving || cutOff.Length > 0)
+        if (
+            await Task.WhenAny(resolving, Task.Delay(AbortTimeout, _context.Time)) != resolving
+            || !await resolving
+            || cutOff.Length > 0
+        )
             _ = AbortAsync(isPrepared: true, TransactionLimits.PrepareTimeout).AsTask();
     }
 
@@ -245,35 +312,65 @@ internal sealed class DistributedCommit
         return CommitOutcome.Committed(at);
     }
 
-    /// <summary>Combines two failures. A conflict is more useful to the client than other failures, and a conflict with more keys more than one with fewer.</summary>
-    private static CommitOutcome Combine(CommitOutcome? known, Failure found) => known switch
-    {
-        null => CommitOutcome.Aborted(found),
-        { Repeated: not null } => known,
-        { Failure: { Code: ErrorCode.TransactionConflict } conflict } => found.Code == ErrorCode.TransactionConflict
-            ? CommitOutcome.Aborted(conflict with { Keys = [.. conflict.Keys, .. found.Keys] })
-            : known,
-        _ => found.Code == ErrorCode.TransactionConflict ? CommitOutcome.Aborted(found) : known,
-    };
+    /// <summary>
+    /// Combines two failures. A conflict is more useful to the client than other failures, and a conflict with more
+    /// keys more than one with fewer.
+    /// </summary>
+    private static CommitOutcome Combine(CommitOutcome? known, Failure found) =>
+        known switch
+        {
+            null => CommitOutcome.Aborted(found),
+            { Repeated: not null } => known,
+            { Failure: { Code: ErrorCode.TransactionConflict } conflict } => found.Code == ErrorCode.TransactionConflict
+                ? CommitOutcome.Aborted(conflict with { Keys = [.. conflict.Keys, .. found.Keys] })
+                : known,
+            _ => found.Code == ErrorCode.TransactionConflict ? CommitOutcome.Aborted(found) : known,
+        };
 
     /// <summary>
-    /// Converts a participant's refusal for the client. Its conditions were true in the snapshot, so a condition that is now false is a conflict. The same
-    /// applies if another node aborted the transaction because it considered the coordinator lost: a new attempt may succeed.
+    /// Converts a participant's refusal for the client. Its conditions were true in the snapshot, so a condition that
+    /// is now false is a conflict. The same applies if another node aborted the transaction because it considered the
+    /// coordinator lost: a new attempt may succeed.
     /// </summary>
     private Failure Refusal(CommitParticipant participant, Failure failure)
     {
         if (failure.Code == ErrorCode.TransactionExpired && _others.Length > 0 && _context.Clock.Now() <= _deadline)
-            return Failure.NotApplied(ErrorCode.TransactionConflict, "the commit took too long, and another node aborted the transaction; try again") with { Conflict = ConflictReason.Aborted };
+            return Failure.NotApplied(
+                ErrorCode.TransactionConflict,
+                "the commit took too long, and another node aborted the transaction; try again"
+            ) with
+            {
+                Conflict = ConflictReason.Aborted,
+            };
         if (failure.Code != ErrorCode.VersionMismatch)
             return ConflictKeys.ToUser(failure, participant.Keyspace);
-        var conflict = Failure.NotApplied(ErrorCode.TransactionConflict, "a condition is no longer true: " + failure.Detail);
-        return ConflictKeys.ToUser(conflict with { Keys = failure.Keys, Conflict = ConflictReason.Condition }, participant.Keyspace);
+        var conflict = Failure.NotApplied(
+            ErrorCode.TransactionConflict,
+            "a condition is no longer true: " + failure.Detail
+        );
+        return ConflictKeys.ToUser(
+            conflict with
+            {
+                Keys = failure.Keys,
+                Conflict = ConflictReason.Condition,
+            },
+            participant.Keyspace
+        );
     }
 
     private static Failure NotPrepared(CommitParticipant participant) =>
-        Failure.NotApplied(ErrorCode.Unavailable, $"range {participant.Range} did not prepare in time, so the transaction is aborted; try again") with { RetryAfter = TimeSpan.FromSeconds(1) };
+        Failure.NotApplied(
+            ErrorCode.Unavailable,
+            $"range {participant.Range} did not prepare in time, so the transaction is aborted; try again"
+        ) with
+        {
+            RetryAfter = TimeSpan.FromSeconds(1),
+        };
 
-    /// <summary>Returns the earliest expiry among the keys that the other ranges partly change; zero if none expires. The anchor checks its own keys.</summary>
+    /// <summary>
+    /// Returns the earliest expiry among the keys that the other ranges partly change; zero if none expires. The anchor
+    /// checks its own keys.
+    /// </summary>
     private Timestamp EarliestExpiry()
     {
         var earliest = Timestamp.Zero;
@@ -290,10 +387,14 @@ internal sealed class DistributedCommit
     }
 
     /// <summary>
-    /// Returns the work that a participant prepares. If some replicas cannot read a fixed expiry in the record, the write uses a time to live instead. The key
-    /// then expires later by the milliseconds until the commit.
+    /// Returns the work that a participant prepares. If some replicas cannot read a fixed expiry in the record, the
+    /// write uses a time to live instead. The key then expires later by the milliseconds until the commit.
     /// </summary>
-    private TransactionWork ToPrepare(TransactionWork work) => _context.PreparesExpiry() || !Array.Exists(work.Writes, write => !write.ExpiresAt.IsZero)
-        ? work
-        : work with { Writes = [.. work.Writes.Select(write => write with { ExpiresAt = Timestamp.Zero })] };
+    private TransactionWork ToPrepare(TransactionWork work) =>
+        _context.PreparesExpiry() || !Array.Exists(work.Writes, write => !write.ExpiresAt.IsZero)
+            ? work
+            : work with
+            {
+                Writes = [.. work.Writes.Select(write => write with { ExpiresAt = Timestamp.Zero })],
+            };
 }

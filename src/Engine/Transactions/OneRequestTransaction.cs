@@ -7,16 +7,18 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// A transaction that arrives in one request, over any number of ranges. (1) It reads everything that it needs from one snapshot. (2) If a check fails, that
-/// snapshot is the answer. (3) Otherwise it evaluates and commits its writes. The commit validates the checks and increments and, with serializable isolation,
-/// all reads. After a conflict the transaction is evaluated again, until its time is up. The same happens while another transaction carries out the same
-/// request; that one's answer is then used for both.
+/// A transaction that arrives in one request, over any number of ranges. (1) It reads everything that it needs from one
+/// snapshot. (2) If a check fails, that snapshot is the answer. (3) Otherwise it evaluates and commits its writes. The
+/// commit validates the checks and increments and, with serializable isolation, all reads. After a conflict the
+/// transaction is evaluated again, until its time is up. The same happens while another transaction carries out the
+/// same request; that one's answer is then used for both.
 /// </summary>
 public sealed class OneRequestTransaction
 {
     /// <summary>
-    /// A request that only reads makes so many attempts with a snapshot that may move, if settling one would take a round trip to other regions
-    /// (<see cref="PresentSnapshot"/>). Such an attempt asks only the ranges that it reads, but it can conflict.
+    /// A request that only reads makes so many attempts with a snapshot that may move, if settling one would take a
+    /// round trip to other regions (<see cref="PresentSnapshot"/>). Such an attempt asks only the ranges that it reads,
+    /// but it can conflict.
     /// </summary>
     private const int AttemptsWithoutClocks = 3;
 
@@ -45,17 +47,25 @@ public sealed class OneRequestTransaction
         if (!request.AsOf.IsZero && request.Writes.Count > 0)
             return Invalid("a transaction with a snapshot in the past cannot write");
         const int Most = TransactionLimits.MaxChecksOrReads;
-        if (request.Checks.Count > Most || request.Reads.Count > Most || request.Writes.Count > TransactionLimits.MaxWrites)
+        if (
+            request.Checks.Count > Most
+            || request.Reads.Count > Most
+            || request.Writes.Count > TransactionLimits.MaxWrites
+        )
         {
             return Failure.NotApplied(
                 ErrorCode.TransactionTooLarge,
-                $"{request.Checks.Count} checks, {request.Reads.Count} reads and {request.Writes.Count} writes; the limits are {Most}, {Most} and {TransactionLimits.MaxWrites}");
+                $"{request.Checks.Count} checks, {request.Reads.Count} reads and {request.Writes.Count} writes; "
+                    + $"the limits are {Most}, {Most} and {TransactionLimits.MaxWrites}"
+            );
         }
 
-        return request.Checks.Select(check => KeyLimits.Check(check.Key))
+        return request
+            .Checks.Select(check => KeyLimits.Check(check.Key))
             .Concat(request.Reads.Select(WhyNot))
             .Concat(request.Writes.Select(write => WhyNot(write, context)))
-            .FirstOrDefault(failure => failure is not null) ?? WhyNotTogether(request);
+            .FirstOrDefault(failure => failure is not null)
+            ?? WhyNotTogether(request);
     }
 
     /// <summary>Runs the transaction until it has an answer or the time is up.</summary>
@@ -67,48 +77,95 @@ public sealed class OneRequestTransaction
         var began = _context.Clock.Now();
         for (var failed = 1; ; failed++)
         {
-            // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first attempt, so that it does not lose against
-            // others forever.
+            // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
+            // attempt, so that it does not lose against others forever.
             var transaction = _context.NewId(began);
-            var result = await AttemptAsync(transaction, settles: failed > AttemptsWithoutClocks || !_context.AreClocksFar(), budget, cancellationToken);
-            if (result.Failure is not { Code: ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress, Outcome: Outcome.NotApplied })
+            var result = await AttemptAsync(
+                transaction,
+                settles: failed > AttemptsWithoutClocks || !_context.AreClocksFar(),
+                budget,
+                cancellationToken
+            );
+            if (
+                result.Failure
+                is not {
+                    Code: ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress,
+                    Outcome: Outcome.NotApplied
+                }
+            )
                 return result;
             if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter()), cancellationToken))
                 return result;
         }
     }
 
-    private async Task<TransactResult> AttemptAsync(TransactionId id, bool settles, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<TransactResult> AttemptAsync(
+        TransactionId id,
+        bool settles,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
-        var options = new TransactionOptions(_request.Isolation, ReadOnly: _request.Writes.Count == 0, _request.AsOf, TransactionLimits.MaxDuration);
+        var options = new TransactionOptions(
+            _request.Isolation,
+            ReadOnly: _request.Writes.Count == 0,
+            _request.AsOf,
+            TransactionLimits.MaxDuration
+        );
         if (settles)
             options = await PresentSnapshot.NameAsync(_context, options, cancellationToken);
         var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options);
         var keys = new SharedReads(transaction, budget, cancellationToken);
-        var checks = Task.WhenAll(_request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, mustHold: true))); // first, because later reads of the same key share its result
-        var reads = Task.WhenAll(_request.Reads.Select(read => FindAsync(transaction, keys, read, budget, cancellationToken)));
-        var bases = Task.WhenAll(_request.Writes.Select(write => write.Increment is null ? NoRead : ReadBaseAsync(keys, write, budget, cancellationToken)));
+        var checks = Task.WhenAll(
+            _request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, mustHold: true))
+        ); // first, because later reads of the same key share its result
+        var reads = Task.WhenAll(
+            _request.Reads.Select(read => FindAsync(transaction, keys, read, budget, cancellationToken))
+        );
+        var bases = Task.WhenAll(
+            _request.Writes.Select(write =>
+                write.Increment is null ? NoRead : ReadBaseAsync(keys, write, budget, cancellationToken)
+            )
+        );
         await Task.WhenAll(checks, reads, bases);
-        if ((checks.Result.Select(read => read.Failure)
-            .Concat(reads.Result.Select(read => read.Failure))
-            .Concat(bases.Result.Select(read => read.Failure)).FirstOrDefault(failure => failure is not null)) is { } unread)
+        if (
+            (
+                checks
+                    .Result.Select(read => read.Failure)
+                    .Concat(reads.Result.Select(read => read.Failure))
+                    .Concat(bases.Result.Select(read => read.Failure))
+                    .FirstOrDefault(failure => failure is not null)
+            ) is
+            { } unread
+        )
         {
             return TransactResult.Failed(unread);
         }
 
         TransactFound[] found = [.. reads.Result.Select(read => read.Found!)];
         if (found.Sum(SizeOf) > TransactionLimits.MaxBytes)
-            return TransactResult.Failed(Failure.NotApplied(ErrorCode.TransactionTooLarge, $"the transaction reads more than {TransactionLimits.MaxBytes} bytes, which is the limit"));
-        int[] failed = [.. Enumerable.Range(0, checks.Result.Length).Where(index => !WriteRules.Holds(_request.Checks[index], checks.Result[index]))];
+            return TransactResult.Failed(
+                Failure.NotApplied(
+                    ErrorCode.TransactionTooLarge,
+                    $"the transaction reads more than {TransactionLimits.MaxBytes} bytes, which is the limit"
+                )
+            );
+        int[] failed =
+        [
+            .. Enumerable
+                .Range(0, checks.Result.Length)
+                .Where(index => !WriteRules.Holds(_request.Checks[index], checks.Result[index])),
+        ];
         if (failed.Length > 0)
         {
-            return await RepeatedAsync(transaction, budget) ?? new TransactResult
-            {
-                FailedChecks = failed,
-                Reads = found,
-                CommitTimestamp = transaction.ReadTimestamp,
-                Transaction = id,
-            };
+            return await RepeatedAsync(transaction, budget)
+                ?? new TransactResult
+                {
+                    FailedChecks = failed,
+                    Reads = found,
+                    CommitTimestamp = transaction.ReadTimestamp,
+                    Transaction = id,
+                };
         }
 
         if (Evaluate(bases.Result, out var made, out var increments) is { } wrong)
@@ -117,7 +174,13 @@ public sealed class OneRequestTransaction
     }
 
     private async Task<TransactResult> CommitAsync(
-        TransactionCoordinator transaction, TransactFound[] found, KeyWrite[] made, long?[] increments, TimeBudget budget, CancellationToken cancellationToken)
+        TransactionCoordinator transaction,
+        TransactFound[] found,
+        KeyWrite[] made,
+        long?[] increments,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         for (var i = 0; i < made.Length; i++)
         {
@@ -150,25 +213,48 @@ public sealed class OneRequestTransaction
     }
 
     /// <summary>
-    /// Returns the answer of the same request if it has already taken effect. A check that fails now may have succeeded then, so this is asked before the
-    /// failure is returned.
+    /// Returns the answer of the same request if it has already taken effect. A check that fails now may have succeeded
+    /// then, so this is asked before the failure is returned.
     /// </summary>
     private async Task<TransactResult?> RepeatedAsync(TransactionCoordinator transaction, TimeBudget budget) =>
-        _request.Idempotency is null || _request.Writes.Count == 0 ? null
-        : await transaction.ProbeAsync(_request.Idempotency, _request.Writes.Select(write => (write.Keyspace, write.Write.Key)), budget) switch
-        {
-            { Repeated: { } repeated } => Repeat(repeated, transaction.Id),
-            { Failure: { } failure } => TransactResult.Failed(failure),
-            _ => null,
-        };
+        _request.Idempotency is null || _request.Writes.Count == 0
+            ? null
+            : await transaction.ProbeAsync(
+                _request.Idempotency,
+                _request.Writes.Select(write => (write.Keyspace, write.Write.Key)),
+                budget
+            ) switch
+            {
+                { Repeated: { } repeated } => Repeat(repeated, transaction.Id),
+                { Failure: { } failure } => TransactResult.Failed(failure),
+                _ => null,
+            };
 
     private static TransactResult Repeat(IdempotencyRecord record, TransactionId transaction) =>
         TransactAnswer.TryDecode(record.Answer, out var reads, out var increments)
-            ? new TransactResult { Committed = true, CommitTimestamp = record.Version, Reads = reads, Increments = increments, Repeated = record, Transaction = transaction }
-            : TransactResult.Failed(new Failure(ErrorCode.Internal, Outcome.Applied, $"the request took effect at {record.Version}, but its answer is unreadable"));
+            ? new TransactResult
+            {
+                Committed = true,
+                CommitTimestamp = record.Version,
+                Reads = reads,
+                Increments = increments,
+                Repeated = record,
+                Transaction = transaction,
+            }
+            : TransactResult.Failed(
+                new Failure(
+                    ErrorCode.Internal,
+                    Outcome.Applied,
+                    $"the request took effect at {record.Version}, but its answer is unreadable"
+                )
+            );
 
-    private static Failure AnswerTooLarge => Failure.NotApplied(
-        ErrorCode.TransactionTooLarge, $"the answer is too large to be stored with the idempotency key; the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes");
+    private static Failure AnswerTooLarge =>
+        Failure.NotApplied(
+            ErrorCode.TransactionTooLarge,
+            "the answer is too large to be stored with the idempotency key; "
+                + $"the limit is {TransactionLimits.MaxIdempotencyAnswerBytes} bytes"
+        );
 
     private Failure? Evaluate(ReadResult[] bases, out KeyWrite[] made, out long?[] increments)
     {
@@ -178,9 +264,15 @@ public sealed class OneRequestTransaction
         {
             if (_request.Writes[i].Increment is not { } by)
                 continue;
-            if (Increment.Make(made[i], by, WriteRules.ToItem(made[i].Key, bases[i]), bases[i].ReadTimestamp) is not var (put, sum))
+            if (
+                Increment.Make(made[i], by, WriteRules.ToItem(made[i].Key, bases[i]), bases[i].ReadTimestamp)
+                is not var (put, sum)
+            )
             {
-                return Failure.NotApplied(ErrorCode.NotAnInteger, "an increment needs a 64-bit integer as the present value and as the result") with
+                return Failure.NotApplied(
+                    ErrorCode.NotAnInteger,
+                    "an increment needs a 64-bit integer as the present value and as the result"
+                ) with
                 {
                     Keys = [new ConflictKey(_request.Writes[i].Keyspace, _request.Writes[i].Write.Key)],
                 };
@@ -193,7 +285,12 @@ public sealed class OneRequestTransaction
     }
 
     /// <summary>Reads the present value for an increment, with the expiry, which the increment keeps.</summary>
-    private async Task<ReadResult> ReadBaseAsync(SharedReads keys, TransactWrite write, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<ReadResult> ReadBaseAsync(
+        SharedReads keys,
+        TransactWrite write,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var read = await keys.ReadAsync(write.Keyspace, write.Write.Key, mustHold: false);
         if (!read.Found || read.ExpiresAt is not null)
@@ -201,7 +298,12 @@ public sealed class OneRequestTransaction
         var (routes, missing) = await _context.FindKeyspaceAsync(write.Keyspace, budget.Left, cancellationToken);
         if (routes is null)
             return ReadResult.Failed(missing!);
-        var history = await _context.Ranges.HistoryAsync(write.Keyspace, RoutingKey.Of(routes.Keyspace.Partitioning, write.Write.Key), budget.Left, cancellationToken);
+        var history = await _context.Ranges.HistoryAsync(
+            write.Keyspace,
+            RoutingKey.Of(routes.Keyspace.Partitioning, write.Write.Key),
+            budget.Left,
+            cancellationToken
+        );
         if (history.Failure is { } failure)
             return ReadResult.Failed(failure);
         foreach (var version in history.Versions)
@@ -210,23 +312,42 @@ public sealed class OneRequestTransaction
                 return read with { ExpiresAt = version.ExpiresAt };
         }
 
-        return ReadResult.Failed(Failure.NotApplied(ErrorCode.TransactionConflict, "the version to increment has been removed; try again") with { Conflict = ConflictReason.Snapshot });
+        return ReadResult.Failed(
+            Failure.NotApplied(
+                ErrorCode.TransactionConflict,
+                "the version to increment has been removed; try again"
+            ) with
+            {
+                Conflict = ConflictReason.Snapshot,
+            }
+        );
     }
 
     private static async Task<(TransactFound? Found, Failure? Failure)> FindAsync(
-        TransactionCoordinator transaction, SharedReads keys, TransactRead read, TimeBudget budget, CancellationToken cancellationToken)
+        TransactionCoordinator transaction,
+        SharedReads keys,
+        TransactRead read,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         if (!read.IsScan)
         {
             var result = await keys.ReadAsync(read.Keyspace, read.Start, mustHold: false);
             return result.Failure is { } failure
                 ? (null, failure)
-                : (new TransactFound
-                {
-                    Item = result.Found
-                        ? new ScanItem(read.Start, result.Version, result.ContentType, result.Value) { ExpiresAt = result.ExpiresAt.GetValueOrDefault() }
-                        : null,
-                }, null);
+                : (
+                    new TransactFound
+                    {
+                        Item = result.Found
+                            ? new ScanItem(read.Start, result.Version, result.ContentType, result.Value)
+                            {
+                                ExpiresAt = result.ExpiresAt.GetValueOrDefault(),
+                            }
+                            : null,
+                    },
+                    null
+                );
         }
 
         var rows = new List<ScanItem>();
@@ -236,51 +357,83 @@ public sealed class OneRequestTransaction
         {
             var page = await transaction.ScanAsync(
                 read.Keyspace,
-                new ScanQuery(read.Start, read.End, Timestamp.Zero, read.Limit - rows.Count, Reverse: false, KeysOnly: false, resume),
+                new ScanQuery(
+                    read.Start,
+                    read.End,
+                    Timestamp.Zero,
+                    read.Limit - rows.Count,
+                    Reverse: false,
+                    KeysOnly: false,
+                    resume
+                ),
                 budget.Left,
-                cancellationToken);
+                cancellationToken
+            );
             if (page.Failure is { } failure)
                 return (null, failure);
             rows.AddRange(page.Items);
             bytes += page.Items.Sum(SizeOf);
             resume = page.ResumeKey;
-        }
-        while (resume is not null && rows.Count < read.Limit && bytes <= TransactionLimits.MaxBytes);
+        } while (resume is not null && rows.Count < read.Limit && bytes <= TransactionLimits.MaxBytes);
 
         return (new TransactFound { Rows = rows }, null);
     }
 
-    private static long SizeOf(TransactFound found) => (found.Item is { } item ? SizeOf(item) : 0) + (found.Rows?.Sum(SizeOf) ?? 0);
+    private static long SizeOf(TransactFound found) =>
+        (found.Item is { } item ? SizeOf(item) : 0) + (found.Rows?.Sum(SizeOf) ?? 0);
 
     private static long SizeOf(ScanItem item) => item.Key.Length + item.Value.Length;
 
-    private static Failure? WhyNot(TransactRead read) => read switch
-    {
-        { IsScan: false } => KeyLimits.Check(read.Start),
-        { Limit: < 1 or > KeyLimits.MaxScanLimit } => Invalid($"limit is {read.Limit}; it must be 1 to {KeyLimits.MaxScanLimit}"),
-        _ => null,
-    };
+    private static Failure? WhyNot(TransactRead read) =>
+        read switch
+        {
+            { IsScan: false } => KeyLimits.Check(read.Start),
+            { Limit: < 1 or > KeyLimits.MaxScanLimit } => Invalid(
+                $"limit is {read.Limit}; it must be 1 to {KeyLimits.MaxScanLimit}"
+            ),
+            _ => null,
+        };
 
     private static Failure? WhyNot(TransactWrite write, CoordinatorContext context) =>
-        write.Write.Condition.Kind != ConditionKind.None ? Invalid("writes of a one-request transaction cannot have conditions; use checks")
-        : write is { Increment: not null, Write.Kind: WriteKind.Delete } ? Invalid("a write cannot delete and increment")
+        write.Write.Condition.Kind != ConditionKind.None
+            ? Invalid("writes of a one-request transaction cannot have conditions; use checks")
+        : write is { Increment: not null, Write.Kind: WriteKind.Delete }
+            ? Invalid("a write cannot delete and increment")
         : WriteRules.Check(write.Keyspace, write.Write, context);
 
     private static Failure? WhyNotTogether(TransactRequest request)
     {
-        if (request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length) > TransactionLimits.MaxBytes)
-            return Failure.NotApplied(ErrorCode.TransactionTooLarge, $"the transaction writes more than {TransactionLimits.MaxBytes} bytes, which is the limit");
-        var isTwice = request.Writes.GroupBy(write => write.Keyspace)
-            .Any(keyspace => keyspace.Select(write => write.Write.Key).Distinct(KeyComparer.Instance).Count() != keyspace.Count());
+        if (
+            request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length)
+            > TransactionLimits.MaxBytes
+        )
+            return Failure.NotApplied(
+                ErrorCode.TransactionTooLarge,
+                $"the transaction writes more than {TransactionLimits.MaxBytes} bytes, which is the limit"
+            );
+        var isTwice = request
+            .Writes.GroupBy(write => write.Keyspace)
+            .Any(keyspace =>
+                keyspace.Select(write => write.Write.Key).Distinct(KeyComparer.Instance).Count() != keyspace.Count()
+            );
         return isTwice ? Invalid("a transaction can write each key only once") : null;
     }
 
     private static Failure Invalid(string detail) => Failure.NotApplied(ErrorCode.InvalidRequest, detail);
 
-    /// <summary>Reads each key only once per attempt, however many checks, reads and increments need it. All use the same snapshot. Not thread-safe.</summary>
-    private sealed class SharedReads(TransactionCoordinator transaction, TimeBudget budget, CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads each key only once per attempt, however many checks, reads and increments need it. All use the same
+    /// snapshot. Not thread-safe.
+    /// </summary>
+    private sealed class SharedReads(
+        TransactionCoordinator transaction,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
-        private readonly Dictionary<string, Dictionary<ReadOnlyMemory<byte>, Task<ReadResult>>> _asked = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, Dictionary<ReadOnlyMemory<byte>, Task<ReadResult>>> _asked = new(
+            StringComparer.Ordinal
+        );
 
         /// <param name="keyspace">Name of the keyspace.</param>
         /// <param name="key">The user's key.</param>
@@ -290,7 +443,9 @@ public sealed class OneRequestTransaction
             if (!_asked.TryGetValue(keyspace, out var keys))
                 _asked[keyspace] = keys = new(KeyComparer.Instance);
             if (!keys.TryGetValue(key, out var asked))
-                keys[key] = asked = transaction.ReadAsync(keyspace, key, mustHold, budget.Left, cancellationToken).AsTask();
+                keys[key] = asked = transaction
+                    .ReadAsync(keyspace, key, mustHold, budget.Left, cancellationToken)
+                    .AsTask();
             return asked;
         }
     }

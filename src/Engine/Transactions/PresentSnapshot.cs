@@ -4,16 +4,17 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Chooses the snapshot of a read-only transaction at the present time. The timestamp is at or above everything that was acknowledged before the transaction
-/// began. So no version above it is uncertain, and the snapshot never moves. It is the highest of all nodes' clocks, because a node that acknowledges a commit
-/// has a clock at or above its timestamp. If a node does not answer, or its clock is off, the maximum offset is added to this node's clock, and the transaction
-/// waits until that time.
+/// Chooses the snapshot of a read-only transaction at the present time. The timestamp is at or above everything that
+/// was acknowledged before the transaction began. So no version above it is uncertain, and the snapshot never moves. It
+/// is the highest of all nodes' clocks, because a node that acknowledges a commit has a clock at or above its
+/// timestamp. If a node does not answer, or its clock is off, the maximum offset is added to this node's clock, and the
+/// transaction waits until that time.
 /// </summary>
 public static class PresentSnapshot
 {
     /// <summary>
-    /// How long to wait for a clock that is ahead by more than the maximum offset. Nodes compare their clocks every second, and follow one that is ahead
-    /// correctly. If a clock is wrong, no range can be read at its time.
+    /// How long to wait for a clock that is ahead by more than the maximum offset. Nodes compare their clocks every
+    /// second, and follow one that is ahead correctly. If a clock is wrong, no range can be read at its time.
     /// </summary>
     private static readonly TimeSpan FollowPatience = TimeSpan.FromSeconds(2);
 
@@ -21,16 +22,28 @@ public static class PresentSnapshot
     /// <param name="context">The node's context.</param>
     /// <param name="options">The requested options.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    public static async ValueTask<TransactionOptions> NameAsync(CoordinatorContext context, TransactionOptions options, CancellationToken cancellationToken)
+    public static async ValueTask<TransactionOptions> NameAsync(
+        CoordinatorContext context,
+        TransactionOptions options,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(options);
-        return options.ReadOnly && options.AsOf.IsZero ? options with { AsOf = await SettleAsync(context, cancellationToken) } : options;
+        return options.ReadOnly && options.AsOf.IsZero
+            ? options with
+            {
+                AsOf = await SettleAsync(context, cancellationToken),
+            }
+            : options;
     }
 
     /// <summary>Returns a timestamp at or above everything that was acknowledged before this call.</summary>
-    /// <remarks>Without the wait, each transaction would push the clocks of all read nodes ahead by one offset, until they refuse each other. This node's clock
-    /// is raised to the snapshot, as after any message, so that its later events get higher timestamps.</remarks>
+    /// <remarks>
+    /// Without the wait, each transaction would push the clocks of all read nodes ahead by one offset, until they
+    /// refuse each other. This node's clock is raised to the snapshot, as after any message, so that its later events
+    /// get higher timestamps.
+    /// </remarks>
     public static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -54,7 +67,10 @@ public static class PresentSnapshot
         return snapshot;
     }
 
-    private static async Task<Timestamp?> ReadClocksAsync(CoordinatorContext context, CancellationToken cancellationToken)
+    private static async Task<Timestamp?> ReadClocksAsync(
+        CoordinatorContext context,
+        CancellationToken cancellationToken
+    )
     {
         try
         {

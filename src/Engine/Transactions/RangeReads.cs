@@ -13,7 +13,9 @@ internal sealed class RangeReads
     /// <summary>Divides the reads of a keyspace by range. Intervals are divided at the ranges' borders.</summary>
     /// <param name="reads">The reads.</param>
     /// <param name="routes">The present ranges of the keyspace.</param>
-    /// <param name="all">Whether to return all reads, or only those that the commit validates with any isolation.</param>
+    /// <param name="all">
+    /// Whether to return all reads, or only those that the commit validates with any isolation.
+    /// </param>
     public static Dictionary<RangeId, RangeReads> Split(ReadSet.KeyspaceReads reads, IKeyspaceRoutes routes, bool all)
     {
         var parts = new Dictionary<RangeId, RangeReads>();

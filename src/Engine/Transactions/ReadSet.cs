@@ -4,8 +4,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// The routing keys and intervals that a transaction has read. They must be unchanged if its snapshot moves. The commit validates those that must still be true
-/// then. Not thread-safe.
+/// The routing keys and intervals that a transaction has read. They must be unchanged if its snapshot moves. The commit
+/// validates those that must still be true then. Not thread-safe.
 /// </summary>
 internal sealed class ReadSet
 {
@@ -18,7 +18,9 @@ internal sealed class ReadSet
     /// <summary>Whether the transaction has read nothing.</summary>
     public bool IsEmpty => Count == 0 && IsComplete;
 
-    /// <summary>Whether the set contains all reads. False after more than <see cref="TransactionLimits.MaxReads"/>.</summary>
+    /// <summary>
+    /// Whether the set contains all reads. False after more than <see cref="TransactionLimits.MaxReads"/>.
+    /// </summary>
     public bool IsComplete { get; private set; } = true;
 
     /// <summary>The reads by keyspace.</summary>
@@ -61,7 +63,9 @@ internal sealed class ReadSet
         return reads;
     }
 
-    /// <summary>The reads of one keyspace. The value of a key says whether the commit validates it with any isolation.</summary>
+    /// <summary>
+    /// The reads of one keyspace. The value of a key says whether the commit validates it with any isolation.
+    /// </summary>
     internal sealed class KeyspaceReads
     {
         public Dictionary<ReadOnlyMemory<byte>, bool> Keys { get; } = new(KeyComparer.Instance);

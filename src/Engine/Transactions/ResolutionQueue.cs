@@ -7,14 +7,21 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Sends decisions from this node to participants. Each range gets one call at a time, with all decisions that wait for it, repeated until the range confirms
-/// them. Notices about settled commits are collected for a moment, so that an anchor needs only one record for many. If the node dies, recovery and the anchors
-/// send the decisions again. Thread-safe. The queue works where <paramref name="schedule"/> runs it, never on the caller's thread.
+/// Sends decisions from this node to participants. Each range gets one call at a time, with all decisions that wait for
+/// it, repeated until the range confirms them. Notices about settled commits are collected for a moment, so that an
+/// anchor needs only one record for many. If the node dies, recovery and the anchors send the decisions again.
+/// Thread-safe. The queue works where <paramref name="schedule"/> runs it, never on the caller's thread.
 /// </summary>
-/// <param name="send">Sends decisions to a range. Null means that the range has them durably or was deleted. Does not throw.</param>
+/// <param name="send">
+/// Sends decisions to a range. Null means that the range has them durably or was deleted. Does not throw.
+/// </param>
 /// <param name="schedule">Runs work without blocking the caller.</param>
 /// <param name="time">Source of durations.</param>
-public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failure?>> send, Action<Action> schedule, TimeProvider time) : IResolutions
+public sealed class ResolutionQueue(
+    Func<RangeId, Resolution[], ValueTask<Failure?>> send,
+    Action<Action> schedule,
+    TimeProvider time
+) : IResolutions
 {
     /// <summary>The most decisions of one call.</summary>
     private const int MaxPerCall = 256;
@@ -49,12 +56,15 @@ public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failur
     public async Task<bool> ResolveAsync(Resolution resolution, IReadOnlyList<RangeId> participants)
     {
         ArgumentNullException.ThrowIfNull(participants);
-        var confirmed = await Task.WhenAll(participants.Select(range => EnqueueAsync(new Destination(range, IsForSettled: false), resolution)));
+        var confirmed = await Task.WhenAll(
+            participants.Select(range => EnqueueAsync(new Destination(range, IsForSettled: false), resolution))
+        );
         return Array.TrueForAll(confirmed, one => one);
     }
 
     /// <inheritdoc/>
-    public void Settle(TransactionId transaction, RangeId anchor) => _ = EnqueueAsync(new Destination(anchor, IsForSettled: true), new Resolution(transaction, Resolution.Settled));
+    public void Settle(TransactionId transaction, RangeId anchor) =>
+        _ = EnqueueAsync(new Destination(anchor, IsForSettled: true), new Resolution(transaction, Resolution.Settled));
 
     /// <summary>Gives up all unconfirmed decisions, because the node stops.</summary>
     public void Stop()
@@ -64,7 +74,9 @@ public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failur
         DropAll();
     }
 
-    /// <summary>Gives up all unconfirmed decisions, as a crash would. A call that is under way may still deliver some.</summary>
+    /// <summary>
+    /// Gives up all unconfirmed decisions, as a crash would. A call that is under way may still deliver some.
+    /// </summary>
     public void DropAll()
     {
         List<Waiting> given;
@@ -136,7 +148,9 @@ public sealed class ResolutionQueue(Func<RangeId, Resolution[], ValueTask<Failur
             {
                 if (_isStopped)
                     return;
-                batch = Array.FindAll(batch, waiting => queue.GetValueOrDefault(waiting.Resolution.Transaction) == waiting); // the others were dropped
+                batch = Array.FindAll(batch, waiting =>
+                    queue.GetValueOrDefault(waiting.Resolution.Transaction) == waiting
+                ); // the others were dropped
                 foreach (var waiting in batch)
                     queue.Remove(waiting.Resolution.Transaction);
                 _waiting -= batch.Length;

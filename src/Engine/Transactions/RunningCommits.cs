@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
 
-/// <summary>The transactions over several ranges that a node is committing. Recovery leaves their intents alone until they are old.</summary>
+/// <summary>
+/// The transactions over several ranges that a node is committing. Recovery leaves their intents alone until they are
+/// old.
+/// </summary>
 public sealed class RunningCommits
 {
     private readonly ConcurrentDictionary<TransactionId, bool> _ids = new();

@@ -6,7 +6,10 @@ namespace GrainDb.Engine.Transactions;
 /// <summary>The routing keys that a scan has left to read.</summary>
 public static class ScanBounds
 {
-    /// <summary>Returns the inclusive start and the exclusive end. The resume key comes from a client, so it can only narrow the bounds of the query.</summary>
+    /// <summary>
+    /// Returns the inclusive start and the exclusive end. The resume key comes from a client, so it can only narrow the
+    /// bounds of the query.
+    /// </summary>
     public static (byte[] Start, byte[]? End) Of(ScanQuery query, KeyspacePartitioning partitioning)
     {
         ArgumentNullException.ThrowIfNull(query);

@@ -14,11 +14,20 @@ public sealed partial class TransactionCoordinator
     /// <summary>The pause between attempts to find out an unknown outcome, after the client has its answer.</summary>
     private static readonly Backoff SettlePause = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
 
-    /// <summary>Commits the transaction. A repeated call returns the same answer; if that was unknown, it returns the outcome once it is known.</summary>
-    /// <param name="idempotency">The idempotency stamp to store with the effect; null for none. Ignored in a repeated call.</param>
+    /// <summary>
+    /// Commits the transaction. A repeated call returns the same answer; if that was unknown, it returns the outcome
+    /// once it is known.
+    /// </summary>
+    /// <param name="idempotency">
+    /// The idempotency stamp to store with the effect; null for none. Ignored in a repeated call.
+    /// </param>
     /// <param name="timeout">The time for the commit.</param>
     /// <param name="cancellationToken">Ends the waiting. The commit continues.</param>
-    public async Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<CommitResult> CommitAsync(
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         ExpireIfDue();
         TaskCompletionSource<CommitResult> commit;
@@ -41,10 +50,14 @@ public sealed partial class TransactionCoordinator
     }
 
     /// <summary>
-    /// Asks the range that stores the idempotency stamps of these writes whether the same request has already taken effect. The question leaves no trace in the
-    /// range.
+    /// Asks the range that stores the idempotency stamps of these writes whether the same request has already taken
+    /// effect. The question leaves no trace in the range.
     /// </summary>
-    internal async Task<PrepareResult> ProbeAsync(IdempotencyStamp stamp, IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> written, TimeBudget budget)
+    internal async Task<PrepareResult> ProbeAsync(
+        IdempotencyStamp stamp,
+        IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> written,
+        TimeBudget budget
+    )
     {
         var routed = new List<(string Keyspace, ReadOnlyMemory<byte> Key, RangeId Range)>();
         foreach (var (keyspace, key) in written)
@@ -56,7 +69,10 @@ public sealed partial class TransactionCoordinator
             routed.Add((keyspace, routingKey, routes.Find(routingKey.Span).Id));
         }
 
-        var first = routed.OrderBy(write => write.Keyspace, StringComparer.Ordinal).ThenBy(write => write.Key, KeyComparer.Instance).First();
+        var first = routed
+            .OrderBy(write => write.Keyspace, StringComparer.Ordinal)
+            .ThenBy(write => write.Key, KeyComparer.Instance)
+            .First();
         var work = new TransactionWork
         {
             Transaction = Id,
@@ -66,15 +82,28 @@ public sealed partial class TransactionCoordinator
             ReadKeys = [first.Key],
             Idempotency = stamp,
         };
-        var answer = await _context.Ranges.PrepareAsync(first.Range, new RangePrepare(work, [first.Range]), budget.Left);
+        var answer = await _context.Ranges.PrepareAsync(
+            first.Range,
+            new RangePrepare(work, [first.Range]),
+            budget.Left
+        );
         if (answer.Repeated is null && answer.Failure is not { Outcome: Outcome.NotApplied })
             _ = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
         return answer.Failure is { Outcome: not Outcome.NotApplied }
-            ? PrepareResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "it is unknown whether the same request has already taken effect; try again"))
+            ? PrepareResult.Failed(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "it is unknown whether the same request has already taken effect; try again"
+                )
+            )
             : answer;
     }
 
-    private async Task<CommitResult> AwaitAsync(Task<CommitResult> commit, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<CommitResult> AwaitAsync(
+        Task<CommitResult> commit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -87,7 +116,11 @@ public sealed partial class TransactionCoordinator
     }
 
     /// <summary>An exception here is a bug. The outcome is then unknown.</summary>
-    private async Task RunAsync(TaskCompletionSource<CommitResult> commit, IdempotencyStamp? idempotency, TimeSpan timeout)
+    private async Task RunAsync(
+        TaskCompletionSource<CommitResult> commit,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout
+    )
     {
         CommitOutcome outcome;
         DistributedCommit? deciding = null;
@@ -100,14 +133,17 @@ public sealed partial class TransactionCoordinator
             }
             else
             {
-                var (reads, lost) = await _reads.CloseAsync(Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is being committed"));
+                var (reads, lost) = await _reads.CloseAsync(
+                    Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is being committed")
+                );
                 do
                 {
-                    var (participants, failure) = lost is null ? await PlanAsync(reads, idempotency, budget) : ([], lost);
+                    var (participants, failure) = lost is null
+                        ? await PlanAsync(reads, idempotency, budget)
+                        : ([], lost);
                     deciding = failure is null ? new DistributedCommit(_context, Id, participants) : null;
                     outcome = deciding is null ? CommitOutcome.Aborted(failure!) : await deciding.RunAsync(budget);
-                }
-                while (deciding?.MayDivideAnew(outcome) == true && !budget.IsOver);
+                } while (deciding?.MayDivideAnew(outcome) == true && !budget.IsOver);
             }
         }
         catch (Exception)
@@ -135,7 +171,10 @@ public sealed partial class TransactionCoordinator
     /// <summary>The result of an earlier transaction for the same request; null if there is none.</summary>
     internal IdempotencyRecord? Repeated => _outcome.Repeated;
 
-    /// <summary>Finds the outcome after the client was told that it is unknown. If the transaction has not committed by now, it is aborted.</summary>
+    /// <summary>
+    /// Finds the outcome after the client was told that it is unknown. If the transaction has not committed by now, it
+    /// is aborted.
+    /// </summary>
     private async Task FindOutcomeAsync(DistributedCommit commit)
     {
         while (_context.Clock.Now() <= TransactionDeadline.RememberedUntil(Id))
@@ -153,9 +192,14 @@ public sealed partial class TransactionCoordinator
 
     /// <summary>Divides the writes, and the reads that the commit validates, by range.</summary>
     private async Task<(IReadOnlyList<CommitParticipant> Participants, Failure? Failure)> PlanAsync(
-        IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> reads, IdempotencyStamp? idempotency, TimeBudget budget)
+        IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> reads,
+        IdempotencyStamp? idempotency,
+        TimeBudget budget
+    )
     {
-        var works = new SortedDictionary<RangeId, Part>(Comparer<RangeId>.Create((left, right) => left.Value.CompareTo(right.Value)));
+        var works = new SortedDictionary<RangeId, Part>(
+            Comparer<RangeId>.Create((left, right) => left.Value.CompareTo(right.Value))
+        );
         var first = default((string Keyspace, ReadOnlyMemory<byte> Key, RangeId Range)?);
         foreach (var (keyspace, writes) in _writes.Keyspaces)
         {
@@ -182,7 +226,14 @@ public sealed partial class TransactionCoordinator
                 Of(routes!, range).Reads = read;
         }
 
-        return ([.. works.Select(work => work.Value.ToParticipant(work.Key, this, work.Key == first!.Value.Range ? idempotency : null))], null);
+        return (
+            [
+                .. works.Select(work =>
+                    work.Value.ToParticipant(work.Key, this, work.Key == first!.Value.Range ? idempotency : null)
+                ),
+            ],
+            null
+        );
 
         Part Of(IKeyspaceRoutes routes, RangeId range)
         {
@@ -198,16 +249,25 @@ public sealed partial class TransactionCoordinator
 
         public RangeReads? Reads { get; set; }
 
-        public CommitParticipant ToParticipant(RangeId range, TransactionCoordinator of, IdempotencyStamp? idempotency) => new(range, keyspace, new TransactionWork
-        {
-            Transaction = of.Id,
-            ReadTimestamp = of.ReadTimestamp,
-            Deadline = TransactionDeadline.Of(of.Id),
-            Generation = 0,
-            Writes = [.. Writes],
-            ReadKeys = [.. Reads?.Keys ?? []],
-            ReadIntervals = [.. Reads?.Intervals ?? []],
-            Idempotency = idempotency,
-        });
+        public CommitParticipant ToParticipant(
+            RangeId range,
+            TransactionCoordinator of,
+            IdempotencyStamp? idempotency
+        ) =>
+            new(
+                range,
+                keyspace,
+                new TransactionWork
+                {
+                    Transaction = of.Id,
+                    ReadTimestamp = of.ReadTimestamp,
+                    Deadline = TransactionDeadline.Of(of.Id),
+                    Generation = 0,
+                    Writes = [.. Writes],
+                    ReadKeys = [.. Reads?.Keys ?? []],
+                    ReadIntervals = [.. Reads?.Intervals ?? []],
+                    Idempotency = idempotency,
+                }
+            );
     }
 }

@@ -9,12 +9,20 @@ namespace GrainDb.Engine.Transactions;
 /// <summary>Scans the snapshot of a transaction, range by range, together with the transaction's own writes.</summary>
 public sealed partial class TransactionCoordinator
 {
-    /// <summary>Returns a page of the snapshot, with the transaction's own writes. It may have fewer rows than the limit, although more follow.</summary>
+    /// <summary>
+    /// Returns a page of the snapshot, with the transaction's own writes. It may have fewer rows than the limit,
+    /// although more follow.
+    /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="query">The scan. Its snapshot is ignored.</param>
     /// <param name="timeout">The time for the request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
-    public async ValueTask<ScanResult> ScanAsync(string keyspace, ScanQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(query);
         var budget = _context.Budget(timeout);
@@ -28,17 +36,33 @@ public sealed partial class TransactionCoordinator
         return await ScanAsync(routes!.Keyspace, query, budget, cancellationToken);
     }
 
-    private async ValueTask<ScanResult> ScanAsync(KeyspaceDescriptor keyspace, ScanQuery query, TimeBudget budget, CancellationToken cancellationToken)
+    private async ValueTask<ScanResult> ScanAsync(
+        KeyspaceDescriptor keyspace,
+        ScanQuery query,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var hashed = keyspace.Partitioning == KeyspacePartitioning.Hash;
-        var filter = hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
+        var filter =
+            hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
         var (start, end) = ScanBounds.Of(query, keyspace.Partitioning);
         var items = new List<ScanItem>();
         var bytes = KeyLimits.MaxScanPageBytes;
         ServedBy? servedBy = null;
         while (end is null || start.AsSpan().SequenceCompareTo(end) < 0)
         {
-            var scan = new RangeScan(start, end, Timestamp.Zero, query.Limit - items.Count, query.Reverse, query.KeysOnly, bytes, filter, Generation: 0);
+            var scan = new RangeScan(
+                start,
+                end,
+                Timestamp.Zero,
+                query.Limit - items.Count,
+                query.Reverse,
+                query.KeysOnly,
+                bytes,
+                filter,
+                Generation: 0
+            );
             var page = After(await _reads.ScanAsync(keyspace.Name, scan, budget, cancellationToken));
             if (page.Failure is not null)
                 return page;
@@ -60,14 +84,30 @@ public sealed partial class TransactionCoordinator
 
         return Page(null);
 
-        ScanResult Page(byte[]? resume) => new() { Items = items, ResumeKey = resume, ReadTimestamp = ReadTimestamp, ServedBy = servedBy };
+        ScanResult Page(byte[]? resume) =>
+            new()
+            {
+                Items = items,
+                ResumeKey = resume,
+                ReadTimestamp = ReadTimestamp,
+                ServedBy = servedBy,
+            };
     }
 
     private IReadOnlyList<ScanItem> Merge(KeyspaceDescriptor keyspace, RangeScan scan, ScanResult page)
     {
         lock (_gate)
-            return _writes.Overlay(keyspace.Name, TransactionReads.Covered(scan, page.ResumeKey), page.Items, scan.Reverse, scan.KeysOnly, Passes);
+            return _writes.Overlay(
+                keyspace.Name,
+                TransactionReads.Covered(scan, page.ResumeKey),
+                page.Items,
+                scan.Reverse,
+                scan.KeysOnly,
+                Passes
+            );
 
-        bool Passes(ReadOnlyMemory<byte> routingKey) => scan.Filter is not { } filter || filter.Contains(RoutingKey.ToUserKey(keyspace.Partitioning, routingKey).Span);
+        bool Passes(ReadOnlyMemory<byte> routingKey) =>
+            scan.Filter is not { } filter
+            || filter.Contains(RoutingKey.ToUserKey(keyspace.Partitioning, routingKey).Span);
     }
 }

@@ -8,10 +8,14 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Runs a transaction on the node where it began. It has a snapshot (<see cref="TransactionReads"/>), keeps the writes until the commit
-/// (<see cref="WriteBuffer"/>), and then commits them (<see cref="DistributedCommit"/>). The transaction is active until it is committed, rolled back or
-/// expired, or loses its snapshot. After that it keeps its answer.
-/// <para>Before the commit, no other node knows anything about it. So if its node dies, an active transaction certainly has no effect. Thread-safe.</para>
+/// Runs a transaction on the node where it began. It has a snapshot (<see cref="TransactionReads"/>), keeps the writes
+/// until the commit (<see cref="WriteBuffer"/>), and then commits them (<see cref="DistributedCommit"/>). The
+/// transaction is active until it is committed, rolled back or expired, or loses its snapshot. After that it keeps its
+/// answer.
+/// <para>
+/// Before the commit, no other node knows anything about it. So if its node dies, an active transaction certainly has
+/// no effect. Thread-safe.
+/// </para>
 /// </summary>
 public sealed partial class TransactionCoordinator
 {
@@ -31,12 +35,15 @@ public sealed partial class TransactionCoordinator
     /// <param name="id">The transaction's new id (<see cref="CoordinatorContext.NewId()"/>).</param>
     /// <param name="options">Valid options; see <see cref="WhyNotBegin"/>.</param>
     public TransactionCoordinator(CoordinatorContext context, TransactionId id, TransactionOptions options)
-        : this(context, id, id.Began, options)
-    {
-    }
+        : this(context, id, id.Began, options) { }
 
     /// <summary>Begins another attempt of an earlier transaction. Its snapshot is newer than its id.</summary>
-    internal TransactionCoordinator(CoordinatorContext context, TransactionId id, Timestamp now, TransactionOptions options)
+    internal TransactionCoordinator(
+        CoordinatorContext context,
+        TransactionId id,
+        Timestamp now,
+        TransactionOptions options
+    )
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(options);
@@ -44,7 +51,12 @@ public sealed partial class TransactionCoordinator
         _options = options;
         Id = id;
         ExpiresAt = id.Began.Add(options.Duration).ToTime();
-        _reads = new TransactionReads(context, id, options.AsOf.IsZero ? now : options.AsOf, isNamed: !options.AsOf.IsZero);
+        _reads = new TransactionReads(
+            context,
+            id,
+            options.AsOf.IsZero ? now : options.AsOf,
+            isNamed: !options.AsOf.IsZero
+        );
         _lastUse = context.Time.GetTimestamp();
         _validates = options.Isolation == IsolationLevel.Serializable;
     }
@@ -95,29 +107,48 @@ public sealed partial class TransactionCoordinator
         if (options.Isolation is { } level && !Enum.IsDefined(level))
             return Invalid($"unknown isolation {level}; use snapshot or serializable");
         if (options.Duration < TimeSpan.FromSeconds(1) || options.Duration > TransactionLimits.MaxDuration)
-            return Invalid($"duration is {options.Duration}; it must be 1 s to {TransactionLimits.MaxDuration.TotalSeconds} s");
+            return Invalid(
+                $"duration is {options.Duration}; it must be 1 s to {TransactionLimits.MaxDuration.TotalSeconds} s"
+            );
         if (!options.AsOf.IsZero && !options.ReadOnly)
             return Invalid("a transaction with a snapshot in the past must be read-only");
-        return options.AsOf > now.Add(Time.HybridLogicalClock.DefaultMaxOffset) ? Invalid($"{options.AsOf} is in the future") : null;
+        return options.AsOf > now.Add(Time.HybridLogicalClock.DefaultMaxOffset)
+            ? Invalid($"{options.AsOf} is in the future")
+            : null;
     }
 
     /// <summary>
-    /// Reads a key from the snapshot, or the transaction's own write of it. An own write has version zero, because it gets its version with the commit.
+    /// Reads a key from the snapshot, or the transaction's own write of it. An own write has version zero, because it
+    /// gets its version with the commit.
     /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="timeout">The time for the request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
-    public ValueTask<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken) =>
-        ReadAsync(keyspace, key, mustHold: false, timeout, cancellationToken);
+    public ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => ReadAsync(keyspace, key, mustHold: false, timeout, cancellationToken);
 
-    /// <summary>Keeps a write until the commit. Its condition is evaluated now, in the snapshot with the transaction's own writes, and again by the commit.</summary>
-    /// <returns>Null if the write is accepted, otherwise the reason why not. The transaction continues in both cases.</returns>
+    /// <summary>
+    /// Keeps a write until the commit. Its condition is evaluated now, in the snapshot with the transaction's own
+    /// writes, and again by the commit.
+    /// </summary>
+    /// <returns>
+    /// Null if the write is accepted, otherwise the reason why not. The transaction continues in both cases.
+    /// </returns>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="write">The write, with the user's key.</param>
     /// <param name="timeout">The time for the request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
-    public async ValueTask<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<Failure?> WriteAsync(
+        string keyspace,
+        KeyWrite write,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(write);
         var budget = _context.Budget(timeout);
@@ -131,8 +162,10 @@ public sealed partial class TransactionCoordinator
         if (failure is not null)
             return failure;
         var routed = write with { Key = RoutingKey.Of(routes!.Keyspace.Partitioning, write.Key) };
-        if (write.Condition.Kind != ConditionKind.None
-            && await EvaluateAsync(keyspace, routed, budget, cancellationToken) is { } mismatch)
+        if (
+            write.Condition.Kind != ConditionKind.None
+            && await EvaluateAsync(keyspace, routed, budget, cancellationToken) is { } mismatch
+        )
         {
             return mismatch;
         }
@@ -183,7 +216,13 @@ public sealed partial class TransactionCoordinator
     }
 
     /// <summary>Reads a key. The caller chooses whether the commit validates it with any isolation.</summary>
-    internal async ValueTask<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, bool mustHold, TimeSpan timeout, CancellationToken cancellationToken)
+    internal async ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        bool mustHold,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = _context.Budget(timeout);
         if ((Use() ?? KeyLimits.Check(key)) is { } refused)
@@ -201,12 +240,27 @@ public sealed partial class TransactionCoordinator
         return After(await _reads.ReadAsync(keyspace, routed, mustHold, budget, cancellationToken));
     }
 
-    private ReadResult OwnWrite(KeyWrite own) => own.Kind == WriteKind.Delete
-        ? new ReadResult { ReadTimestamp = ReadTimestamp }
-        : new ReadResult { Found = true, ContentType = own.ContentType, Value = own.Value, ReadTimestamp = ReadTimestamp };
+    private ReadResult OwnWrite(KeyWrite own) =>
+        own.Kind == WriteKind.Delete
+            ? new ReadResult { ReadTimestamp = ReadTimestamp }
+            : new ReadResult
+            {
+                Found = true,
+                ContentType = own.ContentType,
+                Value = own.Value,
+                ReadTimestamp = ReadTimestamp,
+            };
 
-    /// <summary>Evaluates a condition in the snapshot with the transaction's own writes. An own write has no version, so a condition for a version fails.</summary>
-    private async ValueTask<Failure?> EvaluateAsync(string keyspace, KeyWrite write, TimeBudget budget, CancellationToken cancellationToken)
+    /// <summary>
+    /// Evaluates a condition in the snapshot with the transaction's own writes. An own write has no version, so a
+    /// condition for a version fails.
+    /// </summary>
+    private async ValueTask<Failure?> EvaluateAsync(
+        string keyspace,
+        KeyWrite write,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         ReadResult? read = null;
         lock (_gate)
@@ -220,10 +274,20 @@ public sealed partial class TransactionCoordinator
             return read.Failure;
         return WriteRules.Holds(write.Condition, read.Found, read.Version)
             ? null
-            : Failure.NotApplied(ErrorCode.VersionMismatch, read.Found ? $"the key has version {read.Version}" : "the key does not exist") with { CurrentVersion = read.Version };
+            : Failure.NotApplied(
+                ErrorCode.VersionMismatch,
+                read.Found ? $"the key has version {read.Version}" : "the key does not exist"
+            ) with
+            {
+                CurrentVersion = read.Version,
+            };
     }
 
-    private async ValueTask<(IKeyspaceRoutes? Routes, Failure? Failure)> FindAsync(string keyspace, TimeBudget budget, CancellationToken cancellationToken)
+    private async ValueTask<(IKeyspaceRoutes? Routes, Failure? Failure)> FindAsync(
+        string keyspace,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var (routes, failure) = await _context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken);
         if (routes is null)
@@ -232,18 +296,27 @@ public sealed partial class TransactionCoordinator
             _validates = true;
         if (!IsSameKeyspace(routes.Keyspace))
         {
-            var renewed = Failure.NotApplied(ErrorCode.SnapshotTooOld, $"keyspace '{keyspace}' was deleted and created again since the transaction first used it");
+            var renewed = Failure.NotApplied(
+                ErrorCode.SnapshotTooOld,
+                $"keyspace '{keyspace}' was deleted and created again since the transaction first used it"
+            );
             return (null, renewed with { GcThreshold = routes.Keyspace.CreatedAt });
         }
 
         return routes.Keyspace.Family == KeyspaceFamily.Strong
             ? (routes, null)
-            : (null, Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is eventual and has no transactions"));
+            : (
+                null,
+                Failure.NotApplied(
+                    ErrorCode.UnsupportedForFamily,
+                    $"keyspace '{keyspace}' is eventual and has no transactions"
+                )
+            );
     }
 
     /// <summary>
-    /// Whether this is the same keyspace that the transaction has used before, and not a new one with its name. Keyspaces of earlier versions may lack the time
-    /// of their creation; they count as the same.
+    /// Whether this is the same keyspace that the transaction has used before, and not a new one with its name.
+    /// Keyspaces of earlier versions may lack the time of their creation; they count as the same.
     /// </summary>
     private bool IsSameKeyspace(KeyspaceDescriptor keyspace)
     {
@@ -256,7 +329,9 @@ public sealed partial class TransactionCoordinator
         }
     }
 
-    /// <summary>Aborts the transaction if its snapshot is lost, and refuses further reads if there are too many to validate.</summary>
+    /// <summary>
+    /// Aborts the transaction if its snapshot is lost, and refuses further reads if there are too many to validate.
+    /// </summary>
     private T After<T>(T result)
         where T : IFailable<T>
     {
@@ -274,7 +349,11 @@ public sealed partial class TransactionCoordinator
             : result;
     }
 
-    private static Failure Overfull => Failure.NotApplied(ErrorCode.TransactionTooLarge, $"the transaction has read more than {TransactionLimits.MaxReads} keys and intervals, which is the limit");
+    private static Failure Overfull =>
+        Failure.NotApplied(
+            ErrorCode.TransactionTooLarge,
+            $"the transaction has read more than {TransactionLimits.MaxReads} keys and intervals, which is the limit"
+        );
 
     /// <summary>Records that the transaction is in use.</summary>
     private Failure? Use()
@@ -287,20 +366,25 @@ public sealed partial class TransactionCoordinator
         }
     }
 
-    private Failure? WhyNotActive() => _outcome.Status switch
-    {
-        TransactionStatus.Active => null,
-        TransactionStatus.Aborted => _outcome.Failure,
-        TransactionStatus.Committed => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is committed"),
-        _ => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is being committed"),
-    };
+    private Failure? WhyNotActive() =>
+        _outcome.Status switch
+        {
+            TransactionStatus.Active => null,
+            TransactionStatus.Aborted => _outcome.Failure,
+            TransactionStatus.Committed => Failure.NotApplied(
+                ErrorCode.TransactionExpired,
+                $"transaction {Id} is committed"
+            ),
+            _ => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is being committed"),
+        };
 
     private void Abort(Failure why)
     {
         _outcome = CommitOutcome.Aborted(why);
     }
 
-    private Failure Expired(string why) => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} {why} and was rolled back");
+    private Failure Expired(string why) =>
+        Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} {why} and was rolled back");
 
     private static Failure Invalid(string detail) => Failure.NotApplied(ErrorCode.InvalidRequest, detail);
 }

@@ -7,12 +7,13 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// The snapshot and the reads of one transaction. If a range has a newer version that may have been acknowledged before the transaction began, it answers with
-/// that version's timestamp instead of a value. The snapshot then moves up to it. If the transaction has already read something, all ranges must first confirm
-/// that nothing of it has changed in between. If something has, the transaction is lost (<see cref="Lost"/>).
+/// The snapshot and the reads of one transaction. If a range has a newer version that may have been acknowledged before
+/// the transaction began, it answers with that version's timestamp instead of a value. The snapshot then moves up to
+/// it. If the transaction has already read something, all ranges must first confirm that nothing of it has changed in
+/// between. If something has, the transaction is lost (<see cref="Lost"/>).
 /// <para>
-/// An answer counts only if the snapshot has not moved since the request. While it moves, nothing is added to the read set, and reads that return meanwhile are
-/// repeated. Thread-safe. No lock is held during a call.
+/// An answer counts only if the snapshot has not moved since the request. While it moves, nothing is added to the read
+/// set, and reads that return meanwhile are repeated. Thread-safe. No lock is held during a call.
 /// </para>
 /// </summary>
 internal sealed class TransactionReads
@@ -31,8 +32,15 @@ internal sealed class TransactionReads
     /// <param name="context">The node's context.</param>
     /// <param name="transaction">The transaction.</param>
     /// <param name="readTimestamp">The snapshot.</param>
-    /// <param name="isNamed">Whether the client chose the snapshot. Then no version is uncertain, and the snapshot never moves.</param>
-    public TransactionReads(CoordinatorContext context, TransactionId transaction, Timestamp readTimestamp, bool isNamed)
+    /// <param name="isNamed">
+    /// Whether the client chose the snapshot. Then no version is uncertain, and the snapshot never moves.
+    /// </param>
+    public TransactionReads(
+        CoordinatorContext context,
+        TransactionId transaction,
+        Timestamp readTimestamp,
+        bool isNamed
+    )
     {
         _context = context;
         _transaction = transaction;
@@ -73,32 +81,69 @@ internal sealed class TransactionReads
         }
     }
 
-    public ValueTask<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, bool mustHold, TimeBudget budget, CancellationToken cancellationToken) => RunAsync(
-        (at, reader) => _context.Ranges.ReadAsync(keyspace, new RangeRead(key, at, Generation: 0) { Reader = reader }, budget.Left, cancellationToken),
-        result => new Answer(result.Failure, result.UncertainAt, result.Clock, result.ServedBy),
-        _ => _set.Add(keyspace, key, mustHold),
-        budget,
-        cancellationToken);
+    public ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        bool mustHold,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            (at, reader) =>
+                _context.Ranges.ReadAsync(
+                    keyspace,
+                    new RangeRead(key, at, Generation: 0) { Reader = reader },
+                    budget.Left,
+                    cancellationToken
+                ),
+            result => new Answer(result.Failure, result.UncertainAt, result.Clock, result.ServedBy),
+            _ => _set.Add(keyspace, key, mustHold),
+            budget,
+            cancellationToken
+        );
 
     /// <summary>Reads a page, and records the interval that it covers.</summary>
-    public ValueTask<ScanResult> ScanAsync(string keyspace, RangeScan scan, TimeBudget budget, CancellationToken cancellationToken) => RunAsync(
-        (at, reader) => _context.Ranges.ScanAsync(keyspace, scan with { AsOf = at, Reader = reader }, budget.Left, cancellationToken),
-        result => new Answer(result.Failure, result.UncertainAt, result.Clock, result.ServedBy),
-        result => _set.Add(keyspace, Covered(scan, result.ResumeKey)),
-        budget,
-        cancellationToken);
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        RangeScan scan,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            (at, reader) =>
+                _context.Ranges.ScanAsync(
+                    keyspace,
+                    scan with
+                    {
+                        AsOf = at,
+                        Reader = reader,
+                    },
+                    budget.Left,
+                    cancellationToken
+                ),
+            result => new Answer(result.Failure, result.UncertainAt, result.Clock, result.ServedBy),
+            result => _set.Add(keyspace, Covered(scan, result.ResumeKey)),
+            budget,
+            cancellationToken
+        );
 
     /// <summary>Returns the routing keys that a page covers.</summary>
-    public static RoutingInterval Covered(RangeScan scan, byte[]? resumeKey) => (scan.Reverse, resumeKey) switch
-    {
-        (_, null) => new RoutingInterval(scan.Start, scan.End),
-        (false, _) => new RoutingInterval(scan.Start, resumeKey),
-        (true, _) => new RoutingInterval(resumeKey, scan.End),
-    };
+    public static RoutingInterval Covered(RangeScan scan, byte[]? resumeKey) =>
+        (scan.Reverse, resumeKey) switch
+        {
+            (_, null) => new RoutingInterval(scan.Start, scan.End),
+            (false, _) => new RoutingInterval(scan.Start, resumeKey),
+            (true, _) => new RoutingInterval(resumeKey, scan.End),
+        };
 
-    /// <summary>Ends all reads. Requests that are still running fail with <paramref name="why"/>. From now on the snapshot does not move.</summary>
+    /// <summary>
+    /// Ends all reads. Requests that are still running fail with <paramref name="why"/>. From now on the snapshot does
+    /// not move.
+    /// </summary>
     /// <returns>The reads by keyspace, or the reason why the snapshot is lost.</returns>
-    public async Task<(IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> Reads, Failure? Lost)> CloseAsync(Failure why)
+    public async Task<(IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> Reads, Failure? Lost)> CloseAsync(
+        Failure why
+    )
     {
         Task moving;
         lock (_gate)
@@ -111,7 +156,9 @@ internal sealed class TransactionReads
         }
     }
 
-    /// <summary>Returns all reads. Called only while the snapshot moves or after the end, when nothing is added.</summary>
+    /// <summary>
+    /// Returns all reads. Called only while the snapshot moves or after the end, when nothing is added.
+    /// </summary>
     private IReadOnlyList<(string Keyspace, ReadSet.KeyspaceReads Reads)> Everything()
     {
         lock (_gate)
@@ -123,7 +170,8 @@ internal sealed class TransactionReads
         Func<T, Answer> read,
         Action<T> take,
         TimeBudget budget,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
         where T : IFailable<T>
     {
         while (true)
@@ -139,7 +187,12 @@ internal sealed class TransactionReads
             }
 
             if (budget.IsOver)
-                return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the transaction's snapshot was still moving when the time was up; try again"));
+                return T.Failed(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        "the transaction's snapshot was still moving when the time was up; try again"
+                    )
+                );
             if (moving is not null)
             {
                 await moving.WaitAsync(cancellationToken);
@@ -163,7 +216,13 @@ internal sealed class TransactionReads
             }
 
             if (answer.UncertainAt <= at)
-                return T.Failed(Failure.NotApplied(ErrorCode.Internal, $"a range reported an uncertain version at {answer.UncertainAt}, which is not above the snapshot {at}"));
+                return T.Failed(
+                    Failure.NotApplied(
+                        ErrorCode.Internal,
+                        $"a range reported an uncertain version at {answer.UncertainAt}, "
+                            + $"which is not above the snapshot {at}"
+                    )
+                );
             if (await MoveAsync(at, answer.UncertainAt, budget, cancellationToken) is { } failure)
                 return T.Failed(failure);
         }
@@ -171,7 +230,12 @@ internal sealed class TransactionReads
 
     /// <summary>Moves the snapshot up, unless it has already moved.</summary>
     /// <returns>Null if it has moved, otherwise the reason why it cannot.</returns>
-    private async Task<Failure?> MoveAsync(Timestamp from, Timestamp to, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<Failure?> MoveAsync(
+        Timestamp from,
+        Timestamp to,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         TaskCompletionSource moving;
         lock (_gate)
@@ -185,7 +249,10 @@ internal sealed class TransactionReads
             }
 
             if (!_set.IsComplete)
-                return _lost = Failure.NotApplied(ErrorCode.TransactionConflict, "a newer version was found, and the transaction has read too much to check all of it again") with
+                return _lost = Failure.NotApplied(
+                    ErrorCode.TransactionConflict,
+                    "a newer version was found, and the transaction has read too much to check all of it again"
+                ) with
                 {
                     Conflict = ConflictReason.Snapshot,
                 };
@@ -197,7 +264,8 @@ internal sealed class TransactionReads
         {
             failure = await RefreshAsync(from, to, budget, cancellationToken);
             if (DistributedCommit.IsDividedAnew(failure))
-                failure = await RefreshAsync(from, to, budget, cancellationToken); // a range was split: now the reads are sorted by the new ranges
+                // A range was split: now the reads are sorted by the new ranges.
+                failure = await RefreshAsync(from, to, budget, cancellationToken);
             return failure;
         }
         finally
@@ -215,7 +283,12 @@ internal sealed class TransactionReads
         }
     }
 
-    private async Task<Failure?> RefreshAsync(Timestamp after, Timestamp upTo, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<Failure?> RefreshAsync(
+        Timestamp after,
+        Timestamp upTo,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var asked = new List<Task<Failure?>>();
         foreach (var (keyspace, reads) in Everything())
@@ -224,7 +297,13 @@ internal sealed class TransactionReads
             if (routes is null)
                 return missing;
             foreach (var (range, part) in RangeReads.Split(reads, routes, all: true))
-                asked.Add(AskAsync(routes, range, new RangeRefresh([.. part.Keys], [.. part.Intervals], after, upTo, Generation: 0)));
+                asked.Add(
+                    AskAsync(
+                        routes,
+                        range,
+                        new RangeRefresh([.. part.Keys], [.. part.Intervals], after, upTo, Generation: 0)
+                    )
+                );
         }
 
         var failures = (await Task.WhenAll(asked)).OfType<Failure>().ToList();
@@ -237,8 +316,8 @@ internal sealed class TransactionReads
     }
 
     /// <summary>
-    /// Records the first known clock of a node. Everything that the node writes later by its own clock came after the transaction's beginning. If two first
-    /// answers arrive together, the lower one counts.
+    /// Records the first known clock of a node. Everything that the node writes later by its own clock came after the
+    /// transaction's beginning. If two first answers arrive together, the lower one counts.
     /// </summary>
     private void Observe(Answer answer)
     {
@@ -251,7 +330,11 @@ internal sealed class TransactionReads
     }
 
     private TransactionReader NewReader() =>
-        new(_transaction, _uncertainUntil, [.. _observed.Select(observed => new ObservedClock(observed.Key, observed.Value))]);
+        new(
+            _transaction,
+            _uncertainUntil,
+            [.. _observed.Select(observed => new ObservedClock(observed.Key, observed.Value))]
+        );
 
     private readonly record struct Answer(Failure? Failure, Timestamp UncertainAt, Timestamp Clock, ServedBy? ServedBy);
 }

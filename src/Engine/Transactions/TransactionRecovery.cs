@@ -6,13 +6,14 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Finds the outcome of a transaction whose intent a node has met. It asks the transaction's anchor, which alone decides, and sends the decision to all
-/// participants. If there is no decision and the intent is older than <see cref="TransactionLimits.PrepareTimeout"/>, the coordinator is considered lost. The
-/// anchor is then asked to log an abort, unless it has committed. After the deadline no commit is possible. The anchor remembers a commit until all intents are
-/// resolved, so a missing commit then means an abort.
+/// Finds the outcome of a transaction whose intent a node has met. It asks the transaction's anchor, which alone
+/// decides, and sends the decision to all participants. If there is no decision and the intent is older than
+/// <see cref="TransactionLimits.PrepareTimeout"/>, the coordinator is considered lost. The anchor is then asked to log
+/// an abort, unless it has committed. After the deadline no commit is possible. The anchor remembers a commit until all
+/// intents are resolved, so a missing commit then means an abort.
 /// <para>
-/// Several nodes and the coordinator may do this at the same time, because the anchor's log has only one first decision. After a crash the intent still exists,
-/// and another node finds it again.
+/// Several nodes and the coordinator may do this at the same time, because the anchor's log has only one first
+/// decision. After a crash the intent still exists, and another node finds it again.
 /// </para>
 /// </summary>
 public sealed class TransactionRecovery
@@ -39,13 +40,24 @@ public sealed class TransactionRecovery
     /// <param name="prepared">The timestamp of the oldest intent that was found.</param>
     /// <param name="timeout">The time for the request.</param>
     /// <returns>The decision; null if there is none yet or the anchor did not answer.</returns>
-    public async Task<Resolution?> RecoverAsync(TransactionId transaction, IReadOnlyList<RangeId> participants, Timestamp deadline, Timestamp prepared, TimeSpan timeout)
+    public async Task<Resolution?> RecoverAsync(
+        TransactionId transaction,
+        IReadOnlyList<RangeId> participants,
+        Timestamp deadline,
+        Timestamp prepared,
+        TimeSpan timeout
+    )
     {
         ArgumentNullException.ThrowIfNull(participants);
         var isOld = _clock.Now() >= prepared.Add(TransactionLimits.PrepareTimeout);
-        var decision = isOld && CoordinatorFaults.RecoverWithoutAnchor
-            ? new RangeDecision { Outcome = Timestamp.Zero }
-            : await _ranges.DecideAsync(participants[0], new RangeDecide(transaction, deadline, Aborts: isOld, IsPrepared: true), timeout);
+        var decision =
+            isOld && CoordinatorFaults.RecoverWithoutAnchor
+                ? new RangeDecision { Outcome = Timestamp.Zero }
+                : await _ranges.DecideAsync(
+                    participants[0],
+                    new RangeDecide(transaction, deadline, Aborts: isOld, IsPrepared: true),
+                    timeout
+                );
         if (decision is not { Failure: null, Outcome: { } outcome })
             return null;
         var resolution = new Resolution(transaction, outcome);
@@ -58,9 +70,15 @@ public sealed class TransactionRecovery
     /// <param name="others">The other participants.</param>
     /// <param name="anchor">The range that decided it.</param>
     /// <returns>Whether all have confirmed.</returns>
-    public Task<bool> FinishAsync(Resolution resolution, IReadOnlyList<RangeId> others, RangeId anchor) => FinishAsync(_resolutions, resolution, others, anchor);
+    public Task<bool> FinishAsync(Resolution resolution, IReadOnlyList<RangeId> others, RangeId anchor) =>
+        FinishAsync(_resolutions, resolution, others, anchor);
 
-    internal static async Task<bool> FinishAsync(IResolutions resolutions, Resolution resolution, IReadOnlyList<RangeId> others, RangeId anchor)
+    internal static async Task<bool> FinishAsync(
+        IResolutions resolutions,
+        Resolution resolution,
+        IReadOnlyList<RangeId> others,
+        RangeId anchor
+    )
     {
         var confirming = resolutions.ResolveAsync(resolution, others);
         if (!CoordinatorFaults.SettleEarly && !await confirming)

@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// The writes of a transaction before its commit, by routing key. If a key is written several times, the last write counts, but with the condition of the first
-/// one, which describes what the commit will find. Not thread-safe.
+/// The writes of a transaction before its commit, by routing key. If a key is written several times, the last write
+/// counts, but with the condition of the first one, which describes what the commit will find. Not thread-safe.
 /// </summary>
 internal sealed class WriteBuffer
 {
@@ -18,10 +18,12 @@ internal sealed class WriteBuffer
     public int Count { get; private set; }
 
     /// <summary>The writes by keyspace, with routing keys.</summary>
-    public IEnumerable<(string Keyspace, IReadOnlyCollection<KeyWrite> Writes)> Keyspaces => _keyspaces.Select(keyspace => (keyspace.Key, (IReadOnlyCollection<KeyWrite>)keyspace.Value.Values));
+    public IEnumerable<(string Keyspace, IReadOnlyCollection<KeyWrite> Writes)> Keyspaces =>
+        _keyspaces.Select(keyspace => (keyspace.Key, (IReadOnlyCollection<KeyWrite>)keyspace.Value.Values));
 
     /// <summary>Returns the write of a routing key; null if there is none.</summary>
-    public KeyWrite? Find(string keyspace, ReadOnlyMemory<byte> key) => _keyspaces.GetValueOrDefault(keyspace)?.GetValueOrDefault(key);
+    public KeyWrite? Find(string keyspace, ReadOnlyMemory<byte> key) =>
+        _keyspaces.GetValueOrDefault(keyspace)?.GetValueOrDefault(key);
 
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="write">The write, with the routing key. Its value must not change any more.</param>
@@ -31,9 +33,15 @@ internal sealed class WriteBuffer
         var before = Find(keyspace, write.Key);
         var bytes = _bytes - SizeOf(before) + SizeOf(write);
         if (bytes > TransactionLimits.MaxBytes)
-            return Failure.NotApplied(ErrorCode.TransactionTooLarge, $"the transaction would write {bytes} bytes; the limit is {TransactionLimits.MaxBytes}");
+            return Failure.NotApplied(
+                ErrorCode.TransactionTooLarge,
+                $"the transaction would write {bytes} bytes; the limit is {TransactionLimits.MaxBytes}"
+            );
         if (before is null && Count == TransactionLimits.MaxWrites)
-            return Failure.NotApplied(ErrorCode.TransactionTooLarge, $"the transaction already writes {Count} keys, which is the limit");
+            return Failure.NotApplied(
+                ErrorCode.TransactionTooLarge,
+                $"the transaction already writes {Count} keys, which is the limit"
+            );
         if (!_keyspaces.TryGetValue(keyspace, out var writes))
             _keyspaces.Add(keyspace, writes = new(KeyComparer.Instance));
         writes[write.Key] = before is null ? write : write with { Condition = before.Condition };
@@ -49,7 +57,14 @@ internal sealed class WriteBuffer
     /// <param name="reverse">Whether the scan is descending.</param>
     /// <param name="keysOnly">Whether to omit the values.</param>
     /// <param name="passes">Selects keys of the interval.</param>
-    public IReadOnlyList<ScanItem> Overlay(string keyspace, RoutingInterval covered, IReadOnlyList<ScanItem> rows, bool reverse, bool keysOnly, Func<ReadOnlyMemory<byte>, bool> passes)
+    public IReadOnlyList<ScanItem> Overlay(
+        string keyspace,
+        RoutingInterval covered,
+        IReadOnlyList<ScanItem> rows,
+        bool reverse,
+        bool keysOnly,
+        Func<ReadOnlyMemory<byte>, bool> passes
+    )
     {
         if (!_keyspaces.TryGetValue(keyspace, out var writes))
             return rows;
@@ -83,12 +98,17 @@ internal sealed class WriteBuffer
         void Take(KeyWrite write)
         {
             if (write.Kind == WriteKind.Put)
-                merged.Add(keysOnly ? new ScanItem(write.Key, Timestamp.Zero, "", default) : new ScanItem(write.Key, Timestamp.Zero, write.ContentType, write.Value));
+                merged.Add(
+                    keysOnly
+                        ? new ScanItem(write.Key, Timestamp.Zero, "", default)
+                        : new ScanItem(write.Key, Timestamp.Zero, write.ContentType, write.Value)
+                );
         }
     }
 
     private static bool IsIn(RoutingInterval interval, ReadOnlySpan<byte> key) =>
         key.SequenceCompareTo(interval.Start) >= 0 && (interval.End is null || key.SequenceCompareTo(interval.End) < 0);
 
-    private static int SizeOf(KeyWrite? write) => write is null ? 0 : write.Key.Length + write.Value.Length + write.ContentType.Length;
+    private static int SizeOf(KeyWrite? write) =>
+        write is null ? 0 : write.Key.Length + write.Value.Length + write.ContentType.Length;
 }

@@ -16,9 +16,15 @@ internal static class WriteRules
         if (!context.MayWriteSystem && keyspace.StartsWith("system.", StringComparison.Ordinal))
             return Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only for clients");
         if (write.Value.Length > context.MaxValueBytes)
-            return Failure.NotApplied(ErrorCode.ValueTooLarge, $"the value has {write.Value.Length} bytes; the limit is {context.MaxValueBytes}");
+            return Failure.NotApplied(
+                ErrorCode.ValueTooLarge,
+                $"the value has {write.Value.Length} bytes; the limit is {context.MaxValueBytes}"
+            );
         return write.ContentType.Length > KeyLimits.MaxContentTypeBytes || !Ascii.IsValid(write.ContentType)
-            ? Failure.NotApplied(ErrorCode.InvalidRequest, $"the content type must be ASCII of at most {KeyLimits.MaxContentTypeBytes} characters")
+            ? Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"the content type must be ASCII of at most {KeyLimits.MaxContentTypeBytes} characters"
+            )
             : null;
     }
 
@@ -26,32 +32,37 @@ internal static class WriteRules
     /// <param name="condition">The condition.</param>
     /// <param name="exists">Whether the key has a value.</param>
     /// <param name="version">The version of that value; zero for a write that is not committed.</param>
-    public static bool Holds(WriteCondition condition, bool exists, Timestamp version) => condition.Kind switch
-    {
-        ConditionKind.None => true,
-        ConditionKind.VersionEquals => exists && !version.IsZero && version == condition.Version,
-        ConditionKind.Exists => exists,
-        ConditionKind.NotExists => !exists,
-        _ => throw new ArgumentOutOfRangeException(nameof(condition), condition.Kind, "unknown condition"),
-    };
+    public static bool Holds(WriteCondition condition, bool exists, Timestamp version) =>
+        condition.Kind switch
+        {
+            ConditionKind.None => true,
+            ConditionKind.VersionEquals => exists && !version.IsZero && version == condition.Version,
+            ConditionKind.Exists => exists,
+            ConditionKind.NotExists => !exists,
+            _ => throw new ArgumentOutOfRangeException(nameof(condition), condition.Kind, "unknown condition"),
+        };
 
-    public static bool Holds(TransactCheck check, ReadResult read) =>
-        Holds(check, ToItem(check.Key, read));
+    public static bool Holds(TransactCheck check, ReadResult read) => Holds(check, ToItem(check.Key, read));
 
     /// <summary>Converts the result of a read to an item; null if the key does not exist.</summary>
-    public static ScanItem? ToItem(ReadOnlyMemory<byte> key, ReadResult read) => read.Found
-        ? new ScanItem(key, read.Version, read.ContentType, read.Value) { ExpiresAt = read.ExpiresAt.GetValueOrDefault() }
-        : null;
+    public static ScanItem? ToItem(ReadOnlyMemory<byte> key, ReadResult read) =>
+        read.Found
+            ? new ScanItem(key, read.Version, read.ContentType, read.Value)
+            {
+                ExpiresAt = read.ExpiresAt.GetValueOrDefault(),
+            }
+            : null;
 
     /// <summary>Whether a check is true for an item; null if the key does not exist.</summary>
-    public static bool Holds(TransactCheck check, ScanItem? found) => check.Kind switch
-    {
-        CheckKind.VersionEquals => found?.Version == check.Version,
-        CheckKind.Exists => found is not null,
-        CheckKind.NotExists => found is null,
-        CheckKind.ValueEquals => found is { } item && item.Value.Span.SequenceEqual(check.Value.Span),
-        CheckKind.AtLeast => Increment.Read(found?.Value) >= check.Bound,
-        CheckKind.AtMost => Increment.Read(found?.Value) <= check.Bound,
-        _ => throw new ArgumentOutOfRangeException(nameof(check), check.Kind, "unknown check"),
-    };
+    public static bool Holds(TransactCheck check, ScanItem? found) =>
+        check.Kind switch
+        {
+            CheckKind.VersionEquals => found?.Version == check.Version,
+            CheckKind.Exists => found is not null,
+            CheckKind.NotExists => found is null,
+            CheckKind.ValueEquals => found is { } item && item.Value.Span.SequenceEqual(check.Value.Span),
+            CheckKind.AtLeast => Increment.Read(found?.Value) >= check.Bound,
+            CheckKind.AtMost => Increment.Read(found?.Value) <= check.Bound,
+            _ => throw new ArgumentOutOfRangeException(nameof(check), check.Kind, "unknown check"),
+        };
 }

@@ -9,27 +9,40 @@ public sealed record WalOptions
     /// <summary>The minimum of <see cref="FirstSegmentBytes"/>.</summary>
     public const int SmallestSegmentBytes = 512;
 
-    /// <summary>The size of a log's first segment. Each following one is twice as large. The first one is small, because most ranges of a node stay small.</summary>
+    /// <summary>
+    /// The size of a log's first segment. Each following one is twice as large. The first one is small, because most
+    /// ranges of a node stay small.
+    /// </summary>
     public int FirstSegmentBytes { get; init; } = 256 << 10;
 
     /// <summary>The largest segment. Only a larger batch gets a segment of its own size.</summary>
     public int MaxSegmentBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// The minimum size of the log since the last checkpoint before another one is due. It must also exceed the size of the state or of that checkpoint.
+    /// The minimum size of the log since the last checkpoint before another one is due. It must also exceed the size of
+    /// the state or of that checkpoint.
     /// </summary>
     public long MinCheckpointBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// Free space that segments leave on the volume. When the log must stop, checkpoints, which let it shrink, and hard states still fit. Half of it may be
-    /// used for the first records of leaders, without which nothing can be read.
+    /// Free space that segments leave on the volume. When the log must stop, checkpoints, which let it shrink, and hard
+    /// states still fit. Half of it may be used for the first records of leaders, without which nothing can be read.
     /// </summary>
     public long ReservedFreeBytes { get; init; } = 4 << 20;
 
     internal void Check(string parameterName)
     {
-        if (FirstSegmentBytes < SmallestSegmentBytes || MaxSegmentBytes < FirstSegmentBytes || MaxSegmentBytes > WalBatch.MaxBytes)
-            throw new ArgumentException($"segment sizes must be between {SmallestSegmentBytes} and {WalBatch.MaxBytes} bytes, and FirstSegmentBytes not above MaxSegmentBytes", parameterName);
-        if (MinCheckpointBytes < 0 || ReservedFreeBytes < 0) throw new ArgumentException("sizes must not be negative", parameterName);
+        if (
+            FirstSegmentBytes < SmallestSegmentBytes
+            || MaxSegmentBytes < FirstSegmentBytes
+            || MaxSegmentBytes > WalBatch.MaxBytes
+        )
+            throw new ArgumentException(
+                $"segment sizes must be between {SmallestSegmentBytes} and {WalBatch.MaxBytes} bytes, "
+                    + "and FirstSegmentBytes not above MaxSegmentBytes",
+                parameterName
+            );
+        if (MinCheckpointBytes < 0 || ReservedFreeBytes < 0)
+            throw new ArgumentException("sizes must not be negative", parameterName);
     }
 }

@@ -11,7 +11,9 @@ public enum WalStatus
     /// <summary>The disk was full at the last append, and nothing was written. The next append tries again.</summary>
     DiskFull,
 
-    /// <summary>A write or sync failed. This is final: the replica acknowledges nothing more and must be restored.</summary>
+    /// <summary>
+    /// A write or sync failed. This is final: the replica acknowledges nothing more and must be restored.
+    /// </summary>
     Broken,
 }
 
@@ -19,13 +21,23 @@ public enum WalStatus
 /// <param name="Created">The log was created.</param>
 /// <param name="Segments">Number of segments.</param>
 /// <param name="Records">Number of records.</param>
-/// <param name="TornBytes">Bytes of an unfinished append that were removed. It was never acknowledged. Normally 0.</param>
+/// <param name="TornBytes">
+/// Bytes of an unfinished append that were removed. It was never acknowledged. Normally 0.
+/// </param>
 /// <param name="TornFile">The file from which they were removed; otherwise null.</param>
 /// <param name="TornOffset">The offset from which on they were removed.</param>
 /// <param name="CheckpointLsn">The newest checkpoint with a valid header and footer; zero if there is none.</param>
 /// <param name="ClosedCleanly">Whether the log was closed normally.</param>
 public sealed record WalRecovery(
-    bool Created, int Segments, long Records, long TornBytes, string? TornFile, long TornOffset, Lsn CheckpointLsn, bool ClosedCleanly);
+    bool Created,
+    int Segments,
+    long Records,
+    long TornBytes,
+    string? TornFile,
+    long TornOffset,
+    Lsn CheckpointLsn,
+    bool ClosedCleanly
+);
 
 /// <summary>Counters since the log was opened.</summary>
 /// <param name="Batches">Appends.</param>
@@ -35,4 +47,12 @@ public sealed record WalRecovery(
 /// <param name="Rotations">New segments.</param>
 /// <param name="RecycledSegments">Segments deleted by prefix truncations.</param>
 /// <param name="Checkpoints">Committed checkpoints.</param>
-public readonly record struct WalCounters(long Batches, long Records, long Bytes, long Syncs, long Rotations, long RecycledSegments, long Checkpoints);
+public readonly record struct WalCounters(
+    long Batches,
+    long Records,
+    long Bytes,
+    long Syncs,
+    long Rotations,
+    long RecycledSegments,
+    long Checkpoints
+);

@@ -5,21 +5,37 @@ namespace GrainDb.Engine.Wal;
 /// <content>Appending and rotation.</content>
 public sealed partial class WriteAheadLog
 {
-    /// <summary>Makes a batch durable with one write and one <c>fdatasync</c>. If the batch does not fit, a new segment is created first.</summary>
-    /// <param name="batch">A batch that is not empty. It must begin at the LSN after <see cref="LastLsn"/>, with an epoch of at least <see cref="LastEpoch"/>.</param>
-    /// <exception cref="DiskFullException">The disk is full. Nothing of the batch is in the log, and the append may be repeated.</exception>
-    /// <exception cref="WalBrokenException">The log is broken. Whether this batch survives a restart is unknown.</exception>
+    /// <summary>
+    /// Makes a batch durable with one write and one <c>fdatasync</c>. If the batch does not fit, a new segment is
+    /// created first.
+    /// </summary>
+    /// <param name="batch">
+    /// A batch that is not empty. It must begin at the LSN after <see cref="LastLsn"/>, with an epoch of at least
+    /// <see cref="LastEpoch"/>.
+    /// </param>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. Nothing of the batch is in the log, and the append may be repeated.
+    /// </exception>
+    /// <exception cref="WalBrokenException">
+    /// The log is broken. Whether this batch survives a restart is unknown.
+    /// </exception>
     /// <exception cref="ArgumentException">The batch does not continue the log.</exception>
     public void Append(WalBatch batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
         using var only = EnterAppender();
         ThrowIfBroken();
-        if (batch.IsEmpty || batch.First != _lastLsn.Next) throw new ArgumentException($"the batch begins at LSN {batch.First}, the log continues at {_lastLsn.Next}", nameof(batch));
-        if (batch.FirstEpoch < _lastEpoch) throw new ArgumentException($"the batch has epoch {batch.FirstEpoch}, the log {_lastEpoch}", nameof(batch));
+        if (batch.IsEmpty || batch.First != _lastLsn.Next)
+            throw new ArgumentException(
+                $"the batch begins at LSN {batch.First}, the log continues at {_lastLsn.Next}",
+                nameof(batch)
+            );
+        if (batch.FirstEpoch < _lastEpoch)
+            throw new ArgumentException($"the batch has epoch {batch.FirstEpoch}, the log {_lastEpoch}", nameof(batch));
 
         var framedBytes = BatchFrame.Bytes + batch.RecordBytes;
-        if (!_active.Fits(framedBytes)) Rotate(framedBytes, fromReserve: false);
+        if (!_active.Fits(framedBytes))
+            Rotate(framedBytes, fromReserve: false);
         try
         {
             _file.Write(_active.End, batch.Framed(_active.Salt));
@@ -34,7 +50,11 @@ public sealed partial class WriteAheadLog
         lock (_gate)
         {
             _active.Extend(batch.First, batch.Last, framedBytes);
-            (_lastLsn, _lastEpoch, _lastTimestamp) = (batch.Last, batch.LastEpoch, Timestamp.Later(_lastTimestamp, batch.LargestTimestamp));
+            (_lastLsn, _lastEpoch, _lastTimestamp) = (
+                batch.Last,
+                batch.LastEpoch,
+                Timestamp.Later(_lastTimestamp, batch.LargestTimestamp)
+            );
             _appendedBytes += framedBytes;
             _counters = _counters with
             {
@@ -43,25 +63,34 @@ public sealed partial class WriteAheadLog
                 Bytes = _counters.Bytes + framedBytes,
                 Syncs = _counters.Syncs + 1,
             };
-            if (!_onReserve) (_status, _statusReason) = (WalStatus.Healthy, "");
+            if (!_onReserve)
+                (_status, _statusReason) = (WalStatus.Healthy, "");
         }
     }
 
     /// <summary>
-    /// Allocates the disk space for an append, so that a leader learns of a full disk before it sends the records to followers. It does nothing if the active
-    /// segment has enough unreserved space. Until the log changes in another way, a batch up to this size cannot fail with <see cref="DiskFullException"/>.
+    /// Allocates the disk space for an append, so that a leader learns of a full disk before it sends the records to
+    /// followers. It does nothing if the active segment has enough unreserved space. Until the log changes in another
+    /// way, a batch up to this size cannot fail with <see cref="DiskFullException"/>.
     /// </summary>
     /// <param name="recordBytes">The size of the batch (<see cref="WalBatch.Bytes"/>).</param>
-    /// <exception cref="ArgumentOutOfRangeException">The size is negative or more than <see cref="WalBatch.MaxBytes"/>.</exception>
-    /// <exception cref="DiskFullException">The disk is full. The log is unchanged, and the call may be repeated.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// The size is negative or more than <see cref="WalBatch.MaxBytes"/>.
+    /// </exception>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The log is unchanged, and the call may be repeated.
+    /// </exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
     public void EnsureRoom(int recordBytes) => Allocate(recordBytes, fromReserve: false);
 
     /// <summary>
-    /// Does the same for a leader's first record, without which nothing can be read. It may use up to half of the reserved space; the rest is for checkpoints.
-    /// The log stays <see cref="WalStatus.DiskFull"/>, also after the append, until there is enough unreserved space.
+    /// Does the same for a leader's first record, without which nothing can be read. It may use up to half of the
+    /// reserved space; the rest is for checkpoints. The log stays <see cref="WalStatus.DiskFull"/>, also after the
+    /// append, until there is enough unreserved space.
     /// </summary>
-    /// <exception cref="DiskFullException">The disk is full. The log is unchanged, and the call may be repeated.</exception>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The log is unchanged, and the call may be repeated.
+    /// </exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
     public void EnsureRoomFromReserve(int recordBytes) => Allocate(recordBytes, fromReserve: true);
 
@@ -72,17 +101,21 @@ public sealed partial class WriteAheadLog
         using var only = EnterAppender();
         ThrowIfBroken();
         var framedBytes = BatchFrame.Bytes + recordBytes;
-        if (!_active.Fits(framedBytes) || (_activeIsOfReserve && !fromReserve)) Rotate(framedBytes, fromReserve);
+        if (!_active.Fits(framedBytes) || (_activeIsOfReserve && !fromReserve))
+            Rotate(framedBytes, fromReserve);
         lock (_gate)
         {
-            if (fromReserve) _onReserve = _status == WalStatus.DiskFull;
-            else (_onReserve, _status, _statusReason) = (false, WalStatus.Healthy, "");
+            if (fromReserve)
+                _onReserve = _status == WalStatus.DiskFull;
+            else
+                (_onReserve, _status, _statusReason) = (false, WalStatus.Healthy, "");
         }
     }
 
     /// <summary>
-    /// Begins a new segment. The new segment is durable before the old one is sealed. So a seal without a next segment proves that a file was lost, and so do
-    /// records after an unsealed segment. If the active segment is empty and too small, the new one has the same name and replaces it.
+    /// Begins a new segment. The new segment is durable before the old one is sealed. So a seal without a next segment
+    /// proves that a file was lost, and so do records after an unsealed segment. If the active segment is empty and too
+    /// small, the new one has the same name and replaces it.
     /// </summary>
     private void Rotate(int neededBytes, bool fromReserve)
     {
@@ -95,7 +128,8 @@ public sealed partial class WriteAheadLog
         }
         catch (DiskFullException exception)
         {
-            lock (_gate) (_status, _statusReason) = (WalStatus.DiskFull, exception.Message);
+            lock (_gate)
+                (_status, _statusReason) = (WalStatus.DiskFull, exception.Message);
             throw;
         }
         catch (Exception exception)
@@ -108,7 +142,8 @@ public sealed partial class WriteAheadLog
         {
             using var sealing = _file;
             _file = _files.FileSystem.Open(next.Path);
-            if (!replaces) SegmentFiles.WriteMark(sealing, full, BatchFrameKind.Seal);
+            if (!replaces)
+                SegmentFiles.WriteMark(sealing, full, BatchFrameKind.Seal);
         }
         catch (Exception exception)
         {
@@ -118,10 +153,16 @@ public sealed partial class WriteAheadLog
         _active = next;
         lock (_gate)
         {
-            if (replaces) _segments.RemoveAt(_segments.Count - 1);
-            else full.ExtendByMark();
+            if (replaces)
+                _segments.RemoveAt(_segments.Count - 1);
+            else
+                full.ExtendByMark();
             _segments.Add(next);
-            _counters = _counters with { Rotations = _counters.Rotations + 1, Syncs = _counters.Syncs + (replaces ? 0 : 1) };
+            _counters = _counters with
+            {
+                Rotations = _counters.Rotations + 1,
+                Syncs = _counters.Syncs + (replaces ? 0 : 1),
+            };
         }
     }
 
@@ -131,20 +172,28 @@ public sealed partial class WriteAheadLog
         try
         {
             var segment = _files.Create(header, wantedBytes, neededBytes);
-            lock (_gate) (_onReserve, _activeIsOfReserve, _status, _statusReason) = (false, false, WalStatus.Healthy, "");
+            lock (_gate)
+                (_onReserve, _activeIsOfReserve, _status, _statusReason) = (false, false, WalStatus.Healthy, "");
             return segment;
         }
         catch (DiskFullException exception) when (fromReserve)
         {
             var segment = _files.CreateFromReserve(header, neededBytes);
-            lock (_gate) (_onReserve, _activeIsOfReserve, _status, _statusReason) = (true, true, WalStatus.DiskFull, exception.Message);
+            lock (_gate)
+                (_onReserve, _activeIsOfReserve, _status, _statusReason) = (
+                    true,
+                    true,
+                    WalStatus.DiskFull,
+                    exception.Message
+                );
             return segment;
         }
     }
 
     private AppenderTurn EnterAppender()
     {
-        if (Interlocked.Exchange(ref _appending, 1) != 0) throw new InvalidOperationException("the log is being changed by another caller");
+        if (Interlocked.Exchange(ref _appending, 1) != 0)
+            throw new InvalidOperationException("the log is being changed by another caller");
         return new(this);
     }
 

@@ -10,8 +10,9 @@ public sealed partial class WriteAheadLog
     private int _installing;
 
     /// <summary>
-    /// Begins to write another replica's checkpoint, which will replace this log and all its checkpoints. The log may end before the checkpoint, or have
-    /// conflicting records. Until <see cref="SnapshotInstall.Commit"/> it continues unchanged. Only one installation at a time.
+    /// Begins to write another replica's checkpoint, which will replace this log and all its checkpoints. The log may
+    /// end before the checkpoint, or have conflicting records. Until <see cref="SnapshotInstall.Commit"/> it continues
+    /// unchanged. Only one installation at a time.
     /// </summary>
     /// <param name="lsn">The state contains every record up to and including this one. Not zero.</param>
     /// <param name="epoch">The epoch of that record.</param>
@@ -24,9 +25,11 @@ public sealed partial class WriteAheadLog
     public SnapshotInstall BeginInstall(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlyMemory<byte> meta)
     {
         ThrowIfBroken();
-        if (lsn == Lsn.Zero) throw new ArgumentException("a snapshot needs an LSN above zero", nameof(lsn));
+        if (lsn == Lsn.Zero)
+            throw new ArgumentException("a snapshot needs an LSN above zero", nameof(lsn));
         var header = _checkpoints.Header(lsn, epoch, timestamp, meta.Span);
-        if (Interlocked.Exchange(ref _installing, 1) != 0) throw new InvalidOperationException("another snapshot is being installed; dispose it first");
+        if (Interlocked.Exchange(ref _installing, 1) != 0)
+            throw new InvalidOperationException("another snapshot is being installed; dispose it first");
         try
         {
             return new(this, _files.FileSystem, header, timestamp);
@@ -38,24 +41,30 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Puts a damaged log and its checkpoints aside, so that <see cref="Open"/> creates an empty log of the same replica, which the other replicas restore.
-    /// Hard states stay, so the replica keeps its promised epoch. But it loses acknowledged records. So the owner must first durably record in the hard state
-    /// that the replica is recovering and has no vote. The log must not be open. A crash leaves the damaged log or an empty one, and <see cref="Open"/>
-    /// completes an interrupted discard.
+    /// Puts a damaged log and its checkpoints aside, so that <see cref="Open"/> creates an empty log of the same
+    /// replica, which the other replicas restore. Hard states stay, so the replica keeps its promised epoch. But it
+    /// loses acknowledged records. So the owner must first durably record in the hard state that the replica is
+    /// recovering and has no vote. The log must not be open. A crash leaves the damaged log or an empty one, and
+    /// <see cref="Open"/> completes an interrupted discard.
     /// </summary>
     /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory.</param>
     /// <param name="range">The range.</param>
     /// <param name="incarnation">The replica's incarnation.</param>
-    /// <exception cref="WalCorruptionException">The hard state is missing or damaged too, so the replica cannot be restored under its id. Nothing was
-    /// removed.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// The hard state is missing or damaged too, so the replica cannot be restored under its id. Nothing was removed.
+    /// </exception>
     /// <exception cref="DiskFullException">There is no space for the intent. Nothing was removed.</exception>
     /// <exception cref="WalIOException">A system call failed. The call may be repeated.</exception>
     public static void DiscardDamaged(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
     {
         ArgumentNullException.ThrowIfNull(fs);
         if (HardStateFile.Open(fs, directory, range, incarnation).Read() is null)
-            throw new WalCorruptionException(directory, 0, "the hard state is missing, so the replica's promised epoch is unknown");
+            throw new WalCorruptionException(
+                directory,
+                0,
+                "the hard state is missing, so the replica's promised epoch is unknown"
+            );
         LogDiscard.Run(fs, directory, range, incarnation);
     }
 
@@ -66,7 +75,8 @@ public sealed partial class WriteAheadLog
     /// <exception cref="WalIOException">A system call failed. The call may be repeated.</exception>
     internal void DropAside()
     {
-        if (HasAside) LogDiscard.DropAside(_files.FileSystem, Directory);
+        if (HasAside)
+            LogDiscard.DropAside(_files.FileSystem, Directory);
     }
 
     /// <summary>Replaces the log with a completely written snapshot.</summary>
@@ -100,7 +110,8 @@ public sealed partial class WriteAheadLog
             }
             catch (Exception exception)
             {
-                throw Break("installing a snapshot failed", exception); // after a restart the log is the old one or the snapshot
+                // After a restart the log is the old one or the snapshot.
+                throw Break("installing a snapshot failed", exception);
             }
 
             _active = segment;
@@ -129,7 +140,8 @@ public sealed partial class WriteAheadLog
     /// <summary>Handles a failure before the decision, and returns the exception to throw.</summary>
     internal Exception InstallFailed(Exception exception)
     {
-        if (exception is not DiskFullException) return Break("writing a snapshot failed", exception);
+        if (exception is not DiskFullException)
+            return Break("writing a snapshot failed", exception);
         AbandonInstall();
         return exception;
     }

@@ -6,11 +6,16 @@ namespace GrainDb.Engine.Wal;
 public sealed partial class WriteAheadLog
 {
     /// <summary>
-    /// Returns the records from an LSN up to the last one that was durable when the enumeration began. Appends may run at the same time. Payloads stay valid.
+    /// Returns the records from an LSN up to the last one that was durable when the enumeration began. Appends may run
+    /// at the same time. Payloads stay valid.
     /// </summary>
-    /// <exception cref="LogTruncatedException"><paramref name="from"/> is below <see cref="FirstLsn"/>, perhaps because of a prefix truncation during the
-    /// enumeration.</exception>
-    /// <exception cref="LogReplacedException">The suffix was truncated or a snapshot installed during the enumeration.</exception>
+    /// <exception cref="LogTruncatedException">
+    /// <paramref name="from"/> is below <see cref="FirstLsn"/>, perhaps because of a prefix truncation during the
+    /// enumeration.
+    /// </exception>
+    /// <exception cref="LogReplacedException">
+    /// The suffix was truncated or a snapshot installed during the enumeration.
+    /// </exception>
     /// <exception cref="WalCorruptionException">A file has been damaged since it was opened.</exception>
     public IEnumerable<WalRecord> ReplayFrom(Lsn from)
     {
@@ -18,15 +23,20 @@ public sealed partial class WriteAheadLog
         return from < first ? throw new LogTruncatedException(first) : Replay(from);
     }
 
-    /// <summary>Returns the epoch of a record. Also works for the record just before <see cref="FirstLsn"/>, and returns zero for LSN 0.</summary>
+    /// <summary>
+    /// Returns the epoch of a record. Also works for the record just before <see cref="FirstLsn"/>, and returns zero
+    /// for LSN 0.
+    /// </summary>
     /// <returns>False if the LSN is before or after the log.</returns>
     public bool TryGetEpoch(Lsn lsn, out Epoch epoch)
     {
         lock (_gate)
         {
             epoch = _lastEpoch;
-            if (lsn == _lastLsn) return true;
-            if (lsn > _lastLsn || lsn.Next < _segments[0].Header.FirstLsn) return false;
+            if (lsn == _lastLsn)
+                return true;
+            if (lsn > _lastLsn || lsn.Next < _segments[0].Header.FirstLsn)
+                return false;
             if (_segments.Find(s => s.Header.FirstLsn == lsn.Next) is { } follower)
             {
                 epoch = follower.Header.PreviousEpoch;
@@ -39,8 +49,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Deletes segments whose records are all below <paramref name="keepFrom"/> and not needed for a start from the older of the two checkpoints. The active
-    /// segment stays.
+    /// Deletes segments whose records are all below <paramref name="keepFrom"/> and not needed for a start from the
+    /// older of the two checkpoints. The active segment stays.
     /// </summary>
     /// <returns>The number of released bytes.</returns>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
@@ -60,17 +70,28 @@ public sealed partial class WriteAheadLog
         return freed;
     }
 
-    /// <summary>Durably removes the records from an LSN on, because a new leader's log differs from there. Does nothing after the last record.</summary>
-    /// <exception cref="ArgumentException">The LSN is not above the newest checkpoint, whose state contains the records before.</exception>
+    /// <summary>
+    /// Durably removes the records from an LSN on, because a new leader's log differs from there. Does nothing after
+    /// the last record.
+    /// </summary>
+    /// <exception cref="ArgumentException">
+    /// The LSN is not above the newest checkpoint, whose state contains the records before.
+    /// </exception>
     /// <exception cref="DiskFullException">There is no space for the intent, and nothing has changed.</exception>
-    /// <exception cref="WalBrokenException">The log is broken. A restart completes a truncation that had begun.</exception>
+    /// <exception cref="WalBrokenException">
+    /// The log is broken. A restart completes a truncation that had begun.
+    /// </exception>
     public void TruncateSuffix(Lsn from)
     {
         using var only = EnterAppender();
         ThrowIfBroken();
-        if (from > _lastLsn) return;
+        if (from > _lastLsn)
+            return;
         if (from <= CheckpointLsn || from < FirstLsn)
-            throw new ArgumentException($"records up to checkpoint {CheckpointLsn}, and those before {FirstLsn}, cannot be removed", nameof(from));
+            throw new ArgumentException(
+                $"records up to checkpoint {CheckpointLsn}, and those before {FirstLsn}, cannot be removed",
+                nameof(from)
+            );
         try
         {
             lock (_removing)
@@ -93,8 +114,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Deletes each file durably before the next one. After a crash, files deleted together may reappear in any order, and a gap between them would look like
-    /// corruption.
+    /// Deletes each file durably before the next one. After a crash, files deleted together may reappear in any order,
+    /// and a gap between them would look like corruption.
     /// </summary>
     private void RemoveDurably(string path)
     {
@@ -112,7 +133,8 @@ public sealed partial class WriteAheadLog
     private void Reload()
     {
         var recovery = new LogRecovery(_files, _range, _incarnation);
-        recovery.Read(); // not Open: it would delete the temporary files of a checkpoint or snapshot that is being written
+        // Not Open: it would delete the temporary files of a checkpoint or snapshot that is being written.
+        recovery.Read();
         _active = recovery.Segments[^1];
         _file = _files.FileSystem.Open(_active.Path);
         _markedClosed = false;
@@ -122,7 +144,11 @@ public sealed partial class WriteAheadLog
             _appendedBytes = Math.Max(_checkpointedBytes, _appendedBytes - removed);
             _segments.Clear();
             _segments.AddRange(recovery.Segments);
-            (_lastLsn, _lastEpoch, _lastTimestamp) = (_segments[^1].LastLsn, recovery.LastEpoch, recovery.LargestTimestamp);
+            (_lastLsn, _lastEpoch, _lastTimestamp) = (
+                _segments[^1].LastLsn,
+                recovery.LastEpoch,
+                recovery.LargestTimestamp
+            );
             Interlocked.Increment(ref _replacements);
         }
     }
@@ -134,7 +160,8 @@ public sealed partial class WriteAheadLog
         {
             using var file = OpenForReplay(span.Path, replacements);
             using var records = new LogReader(file, span).Read(from).GetEnumerator();
-            while (MoveNext(records, replacements)) yield return records.Current;
+            while (MoveNext(records, replacements))
+                yield return records.Current;
         }
     }
 
@@ -156,20 +183,22 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Readers open files by name, and a truncation or a snapshot may replace those files at any time. So a reader remembers this count first, and trusts what
-    /// it has read only if the count is unchanged.
+    /// Readers open files by name, and a truncation or a snapshot may replace those files at any time. So a reader
+    /// remembers this count first, and trusts what it has read only if the count is unchanged.
     /// </summary>
     private int CurrentReplacements()
     {
         var replacements = Volatile.Read(ref _replacements);
-        if (replacements % 2 == 0) return replacements;
+        if (replacements % 2 == 0)
+            return replacements;
         ThrowIfBroken(); // the replacement has failed for good
         throw new LogReplacedException();
     }
 
     private void ThrowIfReplaced(int replacements)
     {
-        if (Volatile.Read(ref _replacements) != replacements) throw new LogReplacedException();
+        if (Volatile.Read(ref _replacements) != replacements)
+            throw new LogReplacedException();
     }
 
     private (List<SegmentSpan> Spans, int Replacements) Snapshot(Lsn from)
@@ -178,10 +207,14 @@ public sealed partial class WriteAheadLog
         lock (_gate)
         {
             ThrowIfReplaced(replacements);
-            if (from < _segments[0].Header.FirstLsn) throw new LogTruncatedException(_segments[0].Header.FirstLsn);
-            List<SegmentSpan> spans = [.. _segments
-                .Where(s => s.LastLsn >= from)
-                .Select(s => new SegmentSpan(s.Path, s.Salt, s.Index.OffsetAtOrBefore(from), s.End))];
+            if (from < _segments[0].Header.FirstLsn)
+                throw new LogTruncatedException(_segments[0].Header.FirstLsn);
+            List<SegmentSpan> spans =
+            [
+                .. _segments
+                    .Where(s => s.LastLsn >= from)
+                    .Select(s => new SegmentSpan(s.Path, s.Salt, s.Index.OffsetAtOrBefore(from), s.End)),
+            ];
             return (spans, replacements);
         }
     }
@@ -205,9 +238,11 @@ public sealed partial class WriteAheadLog
         var limit = keepFrom < needed ? keepFrom : needed;
         lock (_gate)
         {
-            if (_segments.Count < 2) return null;
+            if (_segments.Count < 2)
+                return null;
             var oldest = _segments[0];
-            if (oldest.LastLsn >= limit) return null;
+            if (oldest.LastLsn >= limit)
+                return null;
             _segments.RemoveAt(0);
             _counters = _counters with { RecycledSegments = _counters.RecycledSegments + 1 };
             return oldest;

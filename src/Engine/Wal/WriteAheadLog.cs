@@ -5,18 +5,20 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The durable log of one replica: segment files, to which records are appended in LSN order, and checkpoints, which allow old segments to be deleted. See
-/// docs/formats/wal.md.
+/// The durable log of one replica: segment files, to which records are appended in LSN order, and checkpoints, which
+/// allow old segments to be deleted. See docs/formats/wal.md.
 /// </summary>
 /// <remarks>
 /// <para>
-/// An append is one write and one <c>fdatasync</c>. When it returns, its records are durable. When it throws <see cref="DiskFullException"/>, none of them was
-/// written. After any other failure the log is <see cref="WalStatus.Broken"/> for good: only a restart can tell what the disk has of that append.
+/// An append is one write and one <c>fdatasync</c>. When it returns, its records are durable. When it throws
+/// <see cref="DiskFullException"/>, none of them was written. After any other failure the log is
+/// <see cref="WalStatus.Broken"/> for good: only a restart can tell what the disk has of that append.
 /// </para>
 /// <para>
-/// Only one caller at a time may use <see cref="Append"/>, <see cref="EnsureRoom"/>, <see cref="TruncateSuffix"/>, <see cref="SnapshotInstall.Commit"/> and
-/// <see cref="Dispose"/>; a second one gets an exception. Meanwhile other threads may replay, call <see cref="TruncatePrefix"/>, write a checkpoint or a
-/// snapshot, and read all properties. Readers end with <see cref="LogReplacedException"/> if the suffix is truncated or a snapshot replaces the log.
+/// Only one caller at a time may use <see cref="Append"/>, <see cref="EnsureRoom"/>, <see cref="TruncateSuffix"/>,
+/// <see cref="SnapshotInstall.Commit"/> and <see cref="Dispose"/>; a second one gets an exception. Meanwhile other
+/// threads may replay, call <see cref="TruncatePrefix"/>, write a checkpoint or a snapshot, and read all properties.
+/// Readers end with <see cref="LogReplacedException"/> if the suffix is truncated or a snapshot replaces the log.
 /// </para>
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
@@ -27,7 +29,8 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly RangeId _range;
     private readonly Guid _incarnation;
 
-    // Held while files are deleted or replaced, so that truncations, snapshots and new checkpoints exclude each other. Taken before the gate.
+    // Held while files are deleted or replaced, so that truncations, snapshots and new checkpoints exclude each other.
+    // Taken before the gate.
     private readonly Lock _removing = new();
 
     // Guards the following fields. Never held during I/O.
@@ -38,11 +41,14 @@ public sealed partial class WriteAheadLog : IDisposable
     private Timestamp _lastTimestamp;
     private WalStatus _status;
     private string _statusReason = "";
-    private bool _onReserve; // the disk is full; later appends may have used the reserve and do not prove that there is space again
+
+    // The disk is full; later appends may have used the reserve and do not prove that there is space again.
+    private bool _onReserve;
     private Exception? _brokenBy;
     private WalCounters _counters;
     private long _appendedBytes;
     private long _checkpointedBytes;
+
     // Odd while files are being replaced that readers may have open or are about to open; see ThrowIfReplaced.
     private int _replacements;
 
@@ -54,7 +60,13 @@ public sealed partial class WriteAheadLog : IDisposable
     private bool _disposed;
     private int _appending;
 
-    private WriteAheadLog(WalOptions options, IWalFileSystem fileSystem, string directory, RangeId range, Guid incarnation)
+    private WriteAheadLog(
+        WalOptions options,
+        IWalFileSystem fileSystem,
+        string directory,
+        RangeId range,
+        Guid incarnation
+    )
     {
         _options = options;
         _range = range;
@@ -69,9 +81,19 @@ public sealed partial class WriteAheadLog : IDisposable
         _markedClosed = recovery.ClosedCleanly;
         CheckAgainstCheckpoint(_checkpoints.Newest);
         _appendedBytes = _segments.Sum(s => s.End);
-        _checkpointedBytes = _segments.Sum(s => s.LastLsn <= CheckpointLsn ? s.End : s.Index.OffsetAtOrBefore(CheckpointLsn.Next));
+        _checkpointedBytes = _segments.Sum(s =>
+            s.LastLsn <= CheckpointLsn ? s.End : s.Index.OffsetAtOrBefore(CheckpointLsn.Next)
+        );
         Recovery = new(
-            recovery.Created, _segments.Count, recovery.Records, recovery.TornBytes, recovery.TornFile, recovery.TornOffset, CheckpointLsn, recovery.ClosedCleanly);
+            recovery.Created,
+            _segments.Count,
+            recovery.Records,
+            recovery.TornBytes,
+            recovery.TornFile,
+            recovery.TornOffset,
+            CheckpointLsn,
+            recovery.ClosedCleanly
+        );
         _active = _segments[^1];
         _file = fileSystem.Open(_active.Path);
     }
@@ -87,7 +109,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _segments[0].Header.FirstLsn;
+            lock (_gate)
+                return _segments[0].Header.FirstLsn;
         }
     }
 
@@ -96,7 +119,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _lastLsn;
+            lock (_gate)
+                return _lastLsn;
         }
     }
 
@@ -105,7 +129,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _lastEpoch;
+            lock (_gate)
+                return _lastEpoch;
         }
     }
 
@@ -114,7 +139,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _lastTimestamp;
+            lock (_gate)
+                return _lastTimestamp;
         }
     }
 
@@ -129,7 +155,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _status;
+            lock (_gate)
+                return _status;
         }
     }
 
@@ -138,20 +165,28 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _statusReason;
+            lock (_gate)
+                return _statusReason;
         }
     }
 
-    /// <summary>The size of the log that a recovery would replay. After a restart it is exact only to the spacing of the segment index.</summary>
+    /// <summary>
+    /// The size of the log that a recovery would replay. After a restart it is exact only to the spacing of the segment
+    /// index.
+    /// </summary>
     public long BytesSinceCheckpoint
     {
         get
         {
-            lock (_gate) return _appendedBytes - _checkpointedBytes;
+            lock (_gate)
+                return _appendedBytes - _checkpointedBytes;
         }
     }
 
-    /// <summary>About how many bytes a new replica needs: the newest checkpoint and the records after it, without the frames of their batches.</summary>
+    /// <summary>
+    /// About how many bytes a new replica needs: the newest checkpoint and the records after it, without the frames of
+    /// their batches.
+    /// </summary>
     public long BytesToCopy
     {
         get
@@ -167,7 +202,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _counters;
+            lock (_gate)
+                return _counters;
         }
     }
 
@@ -176,24 +212,30 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            lock (_gate) return _segments.Sum(s => s.Capacity);
+            lock (_gate)
+                return _segments.Sum(s => s.Capacity);
         }
     }
 
     /// <summary>
-    /// The first record of the oldest segment such that this segment and all later ones have at most so many bytes. At least the last segment counts.
+    /// The first record of the oldest segment such that this segment and all later ones have at most so many bytes. At
+    /// least the last segment counts.
     /// </summary>
     public Lsn FirstWithin(long bytes)
     {
         lock (_gate)
         {
             var index = _segments.Count - 1;
-            for (bytes -= _segments[index].End; index > 0 && bytes >= _segments[index - 1].End; index--) bytes -= _segments[index - 1].End;
+            for (bytes -= _segments[index].End; index > 0 && bytes >= _segments[index - 1].End; index--)
+                bytes -= _segments[index - 1].End;
             return _segments[index].Header.FirstLsn;
         }
     }
 
-    /// <summary>Opens a replica's log and recovers it after a crash, or creates it. The log must be created before any other file of the replica.</summary>
+    /// <summary>
+    /// Opens a replica's log and recovers it after a crash, or creates it. The log must be created before any other
+    /// file of the replica.
+    /// </summary>
     /// <param name="options">Sizes.</param>
     /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory. It is created if it is missing.</param>
@@ -202,7 +244,13 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="WalCorruptionException">Acknowledged data is damaged or missing.</exception>
     /// <exception cref="DiskFullException">There is no space to create or repair the log. Nothing is lost.</exception>
     /// <exception cref="WalIOException">A system call failed.</exception>
-    public static WriteAheadLog Open(WalOptions options, IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
+    public static WriteAheadLog Open(
+        WalOptions options,
+        IWalFileSystem fs,
+        string directory,
+        RangeId range,
+        Guid incarnation
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(fs);
@@ -212,20 +260,28 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// A factor of 1 to 1.5 for the bounds of <see cref="ShouldCheckpoint"/>. It comes from the replica's random incarnation. All replicas of a range log the
-    /// same bytes, and without it they would write their checkpoints at the same time.
+    /// A factor of 1 to 1.5 for the bounds of <see cref="ShouldCheckpoint"/>. It comes from the replica's random
+    /// incarnation. All replicas of a range log the same bytes, and without it they would write their checkpoints at
+    /// the same time.
     /// </summary>
     public double CheckpointFactor { get; }
 
     /// <summary>
-    /// Whether a checkpoint is worth writing: the log since the last one has outgrown the state or that checkpoint. The second condition matters for a state
-    /// that only grows and is always larger than the log. It gets its next checkpoint when it has doubled, times <see cref="CheckpointFactor"/>.
+    /// Whether a checkpoint is worth writing: the log since the last one has outgrown the state or that checkpoint. The
+    /// second condition matters for a state that only grows and is always larger than the log. It gets its next
+    /// checkpoint when it has doubled, times <see cref="CheckpointFactor"/>.
     /// </summary>
     public bool ShouldCheckpoint(long stateBytes) =>
-        BytesSinceCheckpoint > Math.Max(_options.MinCheckpointBytes, Math.Min(stateBytes, _checkpoints.NewestBytes)) * CheckpointFactor;
+        BytesSinceCheckpoint
+        > Math.Max(_options.MinCheckpointBytes, Math.Min(stateBytes, _checkpoints.NewestBytes)) * CheckpointFactor;
 
-    /// <summary>Begins a checkpoint of a state that contains at least every record up to <paramref name="startLsn"/>.</summary>
-    /// <param name="startLsn">Replay will begin after this record. The state may contain later records, so applying a record again must change nothing.</param>
+    /// <summary>
+    /// Begins a checkpoint of a state that contains at least every record up to <paramref name="startLsn"/>.
+    /// </summary>
+    /// <param name="startLsn">
+    /// Replay will begin after this record. The state may contain later records, so applying a record again must change
+    /// nothing.
+    /// </param>
     /// <param name="meta">The owner's description of the state, at most 16 MiB.</param>
     /// <param name="pace">Limits the rate of writing; null for full speed.</param>
     /// <exception cref="ArgumentException">The LSN is not durable here, or is below the newest checkpoint.</exception>
@@ -233,16 +289,24 @@ public sealed partial class WriteAheadLog : IDisposable
     public CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace = null)
     {
         ThrowIfBroken();
-        var installs = _checkpoints.Installs; // read first, so that a snapshot installed during the next lines is noticed
-        if (!TryGetEpoch(startLsn, out var epoch)) throw new ArgumentException($"LSN {startLsn} is not in the log (up to {LastLsn})", nameof(startLsn));
+        // Read first, so that a snapshot installed during the next lines is noticed.
+        var installs = _checkpoints.Installs;
+        if (!TryGetEpoch(startLsn, out var epoch))
+            throw new ArgumentException($"LSN {startLsn} is not in the log (up to {LastLsn})", nameof(startLsn));
         long mark;
-        lock (_gate) mark = _appendedBytes;
+        lock (_gate)
+            mark = _appendedBytes;
         return _checkpoints.Begin(_checkpoints.Header(startLsn, epoch, LastTimestamp, meta), new(installs, mark), pace);
     }
 
-    /// <summary>Opens the newest valid checkpoint. If the newest one is damaged, it is the older one (see <see cref="CheckpointReader.PassedOver"/>).</summary>
+    /// <summary>
+    /// Opens the newest valid checkpoint. If the newest one is damaged, it is the older one (see
+    /// <see cref="CheckpointReader.PassedOver"/>).
+    /// </summary>
     /// <returns>Null if there is none and the log is complete from LSN 1.</returns>
-    /// <exception cref="WalCorruptionException">The remaining checkpoints and the log do not give a complete state.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// The remaining checkpoints and the log do not give a complete state.
+    /// </exception>
     /// <exception cref="LogReplacedException">A snapshot was installed during the call.</exception>
     public CheckpointReader? OpenNewestCheckpoint()
     {
@@ -250,11 +314,13 @@ public sealed partial class WriteAheadLog : IDisposable
         var before = CheckpointLsn;
         var reader = _checkpoints.OpenNewest();
         var lsn = reader?.Lsn ?? Lsn.Zero;
-        if (reader is not null) reader.LargestOfLog = LastTimestamp;
+        if (reader is not null)
+            reader.LargestOfLog = LastTimestamp;
         try
         {
             ThrowIfReplaced(replacements);
-            if (lsn == before) return reader;
+            if (lsn == before)
+                return reader;
             CheckAgainstCheckpoint(lsn);
         }
         catch
@@ -263,22 +329,25 @@ public sealed partial class WriteAheadLog : IDisposable
             throw;
         }
 
-        lock (_gate) _checkpointedBytes = 0; // overestimates: the whole retained log counts
+        lock (_gate)
+            _checkpointedBytes = 0; // overestimates: the whole retained log counts
         return reader;
     }
 
     /// <summary>
-    /// Closes the log. A healthy log gets a close mark. With it, the next opening recognizes damage to the last records, instead of taking it for an
-    /// interrupted append.
+    /// Closes the log. A healthy log gets a close mark. With it, the next opening recognizes damage to the last
+    /// records, instead of taking it for an interrupted append.
     /// </summary>
     public void Dispose()
     {
-        if (_disposed) return;
+        if (_disposed)
+            return;
         using var only = EnterAppender();
         _disposed = true;
         try
         {
-            if (Status != WalStatus.Broken && !_markedClosed && _active.Fits(0)) SegmentFiles.WriteMark(_file, _active, BatchFrameKind.Close);
+            if (Status != WalStatus.Broken && !_markedClosed && _active.Fits(0))
+                SegmentFiles.WriteMark(_file, _active, BatchFrameKind.Close);
         }
         catch (Exception exception)
         {
@@ -304,7 +373,8 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         lock (_gate)
         {
-            if (_status != WalStatus.Broken) (_status, _statusReason, _brokenBy) = (WalStatus.Broken, $"{reason}: {cause.Message}", cause);
+            if (_status != WalStatus.Broken)
+                (_status, _statusReason, _brokenBy) = (WalStatus.Broken, $"{reason}: {cause.Message}", cause);
             return new(_statusReason, cause);
         }
     }
@@ -313,9 +383,17 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         var first = _segments[0].Header.FirstLsn;
         if (checkpoint.Next < first)
-            throw new WalCorruptionException(Directory, 0, $"the log begins at LSN {first}, but the newest valid checkpoint ends at {checkpoint}");
+            throw new WalCorruptionException(
+                Directory,
+                0,
+                $"the log begins at LSN {first}, but the newest valid checkpoint ends at {checkpoint}"
+            );
         if (checkpoint > _lastLsn)
-            throw new WalCorruptionException(_segments[^1].Path, _segments[^1].End, $"the log ends at LSN {_lastLsn}, before its checkpoint {checkpoint}");
+            throw new WalCorruptionException(
+                _segments[^1].Path,
+                _segments[^1].End,
+                $"the log ends at LSN {_lastLsn}, before its checkpoint {checkpoint}"
+            );
     }
 
     private void ThrowIfBroken()
@@ -323,8 +401,8 @@ public sealed partial class WriteAheadLog : IDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         lock (_gate)
         {
-            if (_status == WalStatus.Broken) throw new WalBrokenException(_statusReason, _brokenBy);
+            if (_status == WalStatus.Broken)
+                throw new WalBrokenException(_statusReason, _brokenBy);
         }
     }
-
 }

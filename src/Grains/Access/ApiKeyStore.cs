@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Grains.Access;
 
-/// <summary>API keys as rows of the meta range. Every node checks that range each second anyway, so a revocation needs no message of its own.</summary>
+/// <summary>
+/// API keys as rows of the meta range. Every node checks that range each second anyway, so a revocation needs no
+/// message of its own.
+/// </summary>
 internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyStore
 {
     public TimeSpan Age => cache.Age;
@@ -12,9 +15,14 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
 
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
 
-    public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;
+    public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) =>
+        (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;
 
-    public async Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    public async Task<bool> TryAddAsync(
+        ApiKey key,
+        Func<IReadOnlyList<ApiKey>, bool> unless,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
@@ -23,7 +31,14 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
                 return true;
             if (unless(snapshot.ApiKeys.Values))
                 return false;
-            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)], cancellationToken))
+            if (
+                await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)],
+                    cancellationToken
+                )
+            )
                 return true;
         }
     }
@@ -35,7 +50,14 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
             var snapshot = await meta.RefreshAsync(cancellationToken);
             if (!snapshot.ApiKeys.TryGetValue(id, out var key))
                 return null;
-            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Delete(MetaRows.ApiKeyPrefix + id)], cancellationToken))
+            if (
+                await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    [MetaChange.Delete(MetaRows.ApiKeyPrefix + id)],
+                    cancellationToken
+                )
+            )
                 return key;
         }
     }

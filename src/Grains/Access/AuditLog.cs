@@ -15,12 +15,20 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Access;
 
 /// <summary>
-/// The audit log as rows of <see cref="SystemKeyspaces.Audit"/>. The first entry creates that keyspace, so a database without API keys has no range for it.
-/// An entry is written before its act and replaced after it. So a crash in between leaves an entry without a status.
+/// The audit log as rows of <see cref="SystemKeyspaces.Audit"/>. The first entry creates that keyspace, so a database
+/// without API keys has no range for it. An entry is written before its act and replaced after it. So a crash in
+/// between leaves an entry without a status.
 /// </summary>
 internal sealed partial class AuditLog(
-    NodeOptions node, MetaCache meta, KeyspaceCatalog keyspaces, SystemTransactions transactions, IKeyValueStore keys, HybridLogicalClock clock, TimeProvider time, ILogger<AuditLog> logger)
-    : IAuditLog
+    NodeOptions node,
+    MetaCache meta,
+    KeyspaceCatalog keyspaces,
+    SystemTransactions transactions,
+    IKeyValueStore keys,
+    HybridLogicalClock clock,
+    TimeProvider time,
+    ILogger<AuditLog> logger
+) : IAuditLog
 {
     private static readonly TimeSpan Retention = TimeSpan.FromDays(365);
 
@@ -34,28 +42,56 @@ internal sealed partial class AuditLog(
     {
         var now = clock.Now().ToString();
         var id = now + RandomNumberGenerator.GetHexString(AuditEntry.IdLength - now.Length, lowercase: true);
-        var entry = new AuditEntry(id, time.GetUtcNow(), node.Name, by?.Id, by?.Name, address, action, target, Status: null, Detail: null);
+        var entry = new AuditEntry(
+            id,
+            time.GetUtcNow(),
+            node.Name,
+            by?.Id,
+            by?.Name,
+            address,
+            action,
+            target,
+            Status: null,
+            Detail: null
+        );
         await RecordAsync(entry);
         return entry;
     }
 
-    public Task EndAsync(AuditEntry entry, int status, string? detail) => RecordAsync(entry with { Status = status, Detail = detail });
+    public Task EndAsync(AuditEntry entry, int status, string? detail) =>
+        RecordAsync(entry with { Status = status, Detail = detail });
 
-    public async Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<AuditEntry>> ListAsync(
+        string? before,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         var entries = new List<AuditEntry>();
         var resume = before is null ? null : Encoding.ASCII.GetBytes(before);
         do
         {
-            var query = new ScanQuery(default, End: null, Timestamp.Zero, limit - entries.Count, Reverse: true, KeysOnly: false, resume);
+            var query = new ScanQuery(
+                default,
+                End: null,
+                Timestamp.Zero,
+                limit - entries.Count,
+                Reverse: true,
+                KeysOnly: false,
+                resume
+            );
             var page = await keys.ScanAsync(SystemKeyspaces.Audit, query, default, budget.Left, cancellationToken);
             if (page.Failure is { } failure)
                 return failure.Code == ErrorCode.KeyspaceNotFound ? [] : throw new GrainDbException(failure);
-            entries.AddRange(page.Items.Select(row => JsonSerializer.Deserialize<AuditEntry>(row.Value.Span, JsonSerializerOptions.Web)!));
+            entries.AddRange(
+                page.Items.Select(row =>
+                    JsonSerializer.Deserialize<AuditEntry>(row.Value.Span, JsonSerializerOptions.Web)!
+                )
+            );
             resume = page.ResumeKey;
-        }
-        while (resume is not null && entries.Count < limit);
+        } while (resume is not null && entries.Count < limit);
         return entries;
     }
 
@@ -72,8 +108,24 @@ internal sealed partial class AuditLog(
         var request = new TransactRequest
         {
             // A beginning that is stored late must not replace the end.
-            Checks = entry.Status is null ? [new TransactCheck(SystemKeyspaces.Audit, key, CheckKind.NotExists, Timestamp.Zero, default)] : [],
-            Writes = [new(SystemKeyspaces.Audit, new KeyWrite(key, WriteKind.Put, Encoding.UTF8.GetBytes(json), MetaRows.ContentType, WriteCondition.None, Retention), Increment: null)],
+            Checks = entry.Status is null
+                ? [new TransactCheck(SystemKeyspaces.Audit, key, CheckKind.NotExists, Timestamp.Zero, default)]
+                : [],
+            Writes =
+            [
+                new(
+                    SystemKeyspaces.Audit,
+                    new KeyWrite(
+                        key,
+                        WriteKind.Put,
+                        Encoding.UTF8.GetBytes(json),
+                        MetaRows.ContentType,
+                        WriteCondition.None,
+                        Retention
+                    ),
+                    Increment: null
+                ),
+            ],
         };
         var budget = new TimeBudget(time, StoreTime);
         while (await TryStoreAsync(request, budget.Left) is { } reason)

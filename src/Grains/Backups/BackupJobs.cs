@@ -11,10 +11,16 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>
-/// The rows of backups and restores in the meta range. At most one job runs. A job changes the meta range only on condition that its row still says so. Any
-/// node may therefore end a job that it takes for dead, even by mistake.
+/// The rows of backups and restores in the meta range. At most one job runs. A job changes the meta range only on
+/// condition that its row still says so. Any node may therefore end a job that it takes for dead, even by mistake.
 /// </summary>
-internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDetails silo, DatabaseTime time, ILogger<BackupJobs> logger)
+internal sealed class BackupJobs(
+    MetaRequests meta,
+    LiveNodes live,
+    ILocalSiloDetails silo,
+    DatabaseTime time,
+    ILogger<BackupJobs> logger
+)
 {
     /// <summary>Jobs that have ended and are still shown.</summary>
     private const int MaxEnded = 20;
@@ -22,7 +28,10 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     /// <summary>Writes without an answer after which a change is given up.</summary>
     private const int MaxUnanswered = 5;
 
-    /// <summary>A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage collection for ever.</summary>
+    /// <summary>
+    /// A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage
+    /// collection for ever.
+    /// </summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
 
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
@@ -30,29 +39,69 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
     {
         var needed = kind == BackupJobKind.Restore ? NodeRow.KnowsRegions : NodeRow.KnowsBackups;
 
-        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes: imports, and versions that name their writer.
-        if (snapshot.Members.FirstOrDefault(node => node.RecordFormat < needed && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))) is { } older)
-            throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {older.Name} runs an earlier version, which can neither back up nor restore; upgrade it, or decommission it");
+        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes: imports,
+        // and versions that name their writer.
+        if (
+            snapshot.Members.FirstOrDefault(node =>
+                node.RecordFormat < needed && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))
+            ) is
+            { } older
+        )
+            throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"node {older.Name} runs an earlier version, which can neither back up nor restore; "
+                    + "upgrade it, or decommission it"
+            );
         if (snapshot.RunningJob is { Job: var running })
-            throw BackupFailures.Of(ErrorCode.BackupConflict, $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; wait for it, or cancel it");
+            throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"job {running.Id} is running on node {running.Node}, with backup '{running.Backup}'; "
+                    + "wait for it, or cancel it"
+            );
     }
 
-    /// <summary>The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.</summary>
-    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) => new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }
-        .Where(keyspace => snapshot.FindActive(keyspace.Name) is null && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name)));
+    /// <summary>
+    /// The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.
+    /// </summary>
+    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) =>
+        new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }.Where(keyspace =>
+            snapshot.FindActive(keyspace.Name) is null
+            && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name))
+        );
 
     /// <summary>Returns the job that the same request began before; null if it began none.</summary>
-    public async Task<BegunJob?> FindRepeatedAsync(IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
-        idempotency is not null && await meta.FindRepeatedAsync(idempotency, cancellationToken) is { } answer ? await RepeatedAsync(answer, cancellationToken) : null;
+    public async Task<BegunJob?> FindRepeatedAsync(
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) =>
+        idempotency is not null && await meta.FindRepeatedAsync(idempotency, cancellationToken) is { } answer
+            ? await RepeatedAsync(answer, cancellationToken)
+            : null;
 
     /// <param name="job">The new job.</param>
-    /// <param name="nextRangeId">New ranges get no id below this one. So the cursor of a feed of the saved database fits no restored keyspace.</param>
+    /// <param name="nextRangeId">
+    /// New ranges get no id below this one. So the cursor of a feed of the saved database fits no restored keyspace.
+    /// </param>
     /// <param name="idempotency">Stored with the row; null for none.</param>
     /// <param name="cancellationToken">The node stops.</param>
-    public async Task<BegunJob> BeginAsync(BackupJob job, long nextRangeId, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginAsync(
+        BackupJob job,
+        long nextRangeId,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         var id = MetaRows.Bytes(job.Id);
-        if (await ChangeAsync(Rows, nextRangeId, idempotency is null ? null : idempotency with { Answer = id }, cancellationToken) is { } first && !first.Span.SequenceEqual(id))
+        if (
+            await ChangeAsync(
+                Rows,
+                nextRangeId,
+                idempotency is null ? null : idempotency with { Answer = id },
+                cancellationToken
+            )
+                is { } first
+            && !first.Span.SequenceEqual(id)
+        )
             return await RepeatedAsync(first, cancellationToken);
         BackupLog.Began(logger, job.Kind, job.Backup, job.Id, job.Timestamp);
         return new(job, IsRepeated: false);
@@ -62,36 +111,73 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
             if (snapshot.FindJob(job.Id) is not null)
                 return null;
             RequireRoom(snapshot, job.Kind);
-            return snapshot.BackupJobs.OrderByDescending(old => old.Job.StartedAt).Skip(MaxEnded)
+            return snapshot
+                .BackupJobs.OrderByDescending(old => old.Job.StartedAt)
+                .Skip(MaxEnded)
                 .Select(old => MetaChange.Delete(MetaRows.BackupJobKey(old.Job.Id)))
                 .Append(Put(new(job, silo.SiloAddress.ToParsableString(), time.GetUtcNow())));
         }
     }
 
     /// <summary>Changes a job, and other rows in the same write. Does nothing if the job has ended.</summary>
-    public Task UpdateAsync(string id, Func<BackupJob, BackupJob> update, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken) => ChangeAsync(
-        snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? others(snapshot).Append(Put(row with { Job = update(row.Job), RenewedAt = time.GetUtcNow() })) : null,
-        nextRangeId: 0,
-        idempotency: null,
-        cancellationToken);
+    public Task UpdateAsync(
+        string id,
+        Func<BackupJob, BackupJob> update,
+        Func<MetaSnapshot, IEnumerable<MetaChange>> others,
+        CancellationToken cancellationToken
+    ) =>
+        ChangeAsync(
+            snapshot =>
+                snapshot.RunningJob is { } row && row.Job.Id == id
+                    ? others(snapshot).Append(Put(row with { Job = update(row.Job), RenewedAt = time.GetUtcNow() }))
+                    : null,
+            nextRangeId: 0,
+            idempotency: null,
+            cancellationToken
+        );
 
     /// <summary>Raises or lifts the <see cref="WriteFence"/> of a job. Does nothing if the job has ended.</summary>
-    public Task SetFenceAsync(string id, FenceState fence, CancellationToken cancellationToken) => ChangeAsync(
-        snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(row with { Fence = fence })] : null, nextRangeId: 0, idempotency: null, cancellationToken);
+    public Task SetFenceAsync(string id, FenceState fence, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(row with { Fence = fence })] : null,
+            nextRangeId: 0,
+            idempotency: null,
+            cancellationToken
+        );
 
-    /// <summary>Ends a job as done, and changes other rows in the same write. Does nothing if the job has ended.</summary>
-    public async Task FinishAsync(BackupJob done, long bytes, Func<MetaSnapshot, IEnumerable<MetaChange>> others, CancellationToken cancellationToken)
+    /// <summary>
+    /// Ends a job as done, and changes other rows in the same write. Does nothing if the job has ended.
+    /// </summary>
+    public async Task FinishAsync(
+        BackupJob done,
+        long bytes,
+        Func<MetaSnapshot, IEnumerable<MetaChange>> others,
+        CancellationToken cancellationToken
+    )
     {
-        await UpdateAsync(done.Id, job => job with { State = BackupJobState.Done, Bytes = bytes, EndedAt = time.GetUtcNow() }, others, cancellationToken);
+        await UpdateAsync(
+            done.Id,
+            job => job with { State = BackupJobState.Done, Bytes = bytes, EndedAt = time.GetUtcNow() },
+            others,
+            cancellationToken
+        );
         if ((await meta.RefreshAsync(cancellationToken)).FindJob(done.Id) is { State: BackupJobState.Done })
             BackupLog.Done(logger, done.Kind, done.Backup, bytes);
     }
 
     /// <summary>Ends a job as failed. Does nothing if the job has ended.</summary>
     public Task FailAsync(string id, string error, CancellationToken cancellationToken) =>
-        UpdateAsync(id, job => job with { State = BackupJobState.Failed, Error = error, EndedAt = time.GetUtcNow() }, _ => [], cancellationToken);
+        UpdateAsync(
+            id,
+            job => job with { State = BackupJobState.Failed, Error = error, EndedAt = time.GetUtcNow() },
+            _ => [],
+            cancellationToken
+        );
 
-    /// <summary>Ends a job whose node is gone or silent, and begins to delete the keyspaces of restores that failed. One node calls this regularly.</summary>
+    /// <summary>
+    /// Ends a job whose node is gone or silent, and begins to delete the keyspaces of restores that failed. One node
+    /// calls this regularly.
+    /// </summary>
     public async Task CleanUpAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (snapshot.RunningJob is { } row && WhyDead(row) is not null)
@@ -105,33 +191,55 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
         }
 
         if (snapshot.Abandoned.Count > 0)
-            await meta.TryChangeAsync(snapshot, snapshot.Catalog, snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)), cancellationToken);
+            await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)),
+                cancellationToken
+            );
         else if (snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any())
-            await meta.TryChangeAsync(snapshot, snapshot.Catalog, [Put(failed with { AreDefaultsBack = true })], cancellationToken);
+            await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                [Put(failed with { AreDefaultsBack = true })],
+                cancellationToken
+            );
     }
 
     /// <summary>Only a restore of everything has keyspaces of the system.</summary>
     private static bool OwesDefaults(BackupJobRow row) =>
-        row is { AreDefaultsBack: false, Job: { Kind: BackupJobKind.Restore, State: BackupJobState.Failed } } && row.Job.Keyspaces.Any(SystemKeyspaces.IsBackedUp);
+        row is { AreDefaultsBack: false, Job: { Kind: BackupJobKind.Restore, State: BackupJobState.Failed } }
+        && row.Job.Keyspaces.Any(SystemKeyspaces.IsBackedUp);
 
     private async Task<BegunJob> RepeatedAsync(ReadOnlyMemory<byte> id, CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).FindJob(Encoding.UTF8.GetString(id.Span)) is { } job
             ? new(job, IsRepeated: true)
-            : throw BackupFailures.Of(ErrorCode.BackupNotFound, "a request with this idempotency key began a job before, which ended long ago");
+            : throw BackupFailures.Of(
+                ErrorCode.BackupNotFound,
+                "a request with this idempotency key began a job before, which ended long ago"
+            );
 
     private string? WhyDead(BackupJobRow row) =>
         live.Find(row.Job.Node)?.ToParsableString() != row.Silo ? $"node {row.Job.Node} stopped before the job was done"
-        : time.GetUtcNow() - row.RenewedAt > MaxSilence ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
+        : time.GetUtcNow() - row.RenewedAt > MaxSilence
+            ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
         : null;
 
     private static MetaChange Put(BackupJobRow row) => MetaChange.Put(MetaRows.BackupJobKey(row.Job.Id), row);
 
-    /// <summary>Decides and writes until the write succeeds, or the decision is null. After a write without an answer, the next decision sees whether it happened.</summary>
+    /// <summary>
+    /// Decides and writes until the write succeeds, or the decision is null. After a write without an answer, the next
+    /// decision sees whether it happened.
+    /// </summary>
     /// <returns>The stored answer if the idempotency key has taken effect before.</returns>
     private async Task<ReadOnlyMemory<byte>?> ChangeAsync(
-        Func<MetaSnapshot, IEnumerable<MetaChange>?> decide, long nextRangeId, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+        Func<MetaSnapshot, IEnumerable<MetaChange>?> decide,
+        long nextRangeId,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
-        for (var unanswered = 0; ;)
+        for (var unanswered = 0; ; )
         {
             var snapshot = await meta.RefreshAsync(cancellationToken);
             var catalog = snapshot.Catalog with { NextRangeId = Math.Max(snapshot.Catalog.NextRangeId, nextRangeId) };
@@ -143,7 +251,8 @@ internal sealed class BackupJobs(MetaRequests meta, LiveNodes live, ILocalSiloDe
                 if (change.IsDone || change.Repeated is not null)
                     return change.Repeated;
             }
-            catch (GrainDbException exception) when (exception.Failure.Outcome == Outcome.Unknown && unanswered < MaxUnanswered)
+            catch (GrainDbException exception)
+                when (exception.Failure.Outcome == Outcome.Unknown && unanswered < MaxUnanswered)
             {
                 unanswered++;
             }

@@ -13,5 +13,11 @@ internal static partial class BackupLog
     public static partial void Done(ILogger logger, BackupJobKind kind, string backup, long bytes);
 
     [LoggerMessage(2202, LogLevel.Error, "{Kind} '{Backup}' failed: {Reason}")]
-    public static partial void Failed(ILogger logger, Exception? unexpected, BackupJobKind kind, string backup, string reason);
+    public static partial void Failed(
+        ILogger logger,
+        Exception? unexpected,
+        BackupJobKind kind,
+        string backup,
+        string reason
+    );
 }

@@ -11,11 +11,21 @@ namespace GrainDb.Grains.Backups;
 /// <param name="at">The snapshot of all strong keyspaces.</param>
 /// <param name="request">What the caller wants.</param>
 /// <param name="previous">The backup that this one continues; null for none.</param>
-internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapshot, Timestamp at, BackupRequest request, BackupManifest? previous)
+internal sealed class BackupSteps(
+    KeyspaceTransfer transfer,
+    MetaSnapshot snapshot,
+    Timestamp at,
+    BackupRequest request,
+    BackupManifest? previous
+)
 {
-    public IEnumerable<string> Keyspaces => snapshot.KeyspaceRows
-        .Where(row => row.State == KeyspaceState.Active && (!row.Keyspace.IsSystem || SystemKeyspaces.IsBackedUp(row.Keyspace.Name)))
-        .Select(row => row.Keyspace.Name);
+    public IEnumerable<string> Keyspaces =>
+        snapshot
+            .KeyspaceRows.Where(row =>
+                row.State == KeyspaceState.Active
+                && (!row.Keyspace.IsSystem || SystemKeyspaces.IsBackedUp(row.Keyspace.Name))
+            )
+            .Select(row => row.Keyspace.Name);
 
     public async Task RunAsync(JobRun run, BackupDirectory directory)
     {
@@ -29,7 +39,16 @@ internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapsh
                 var parts = new List<BackupPart>();
                 foreach (var name in Keyspaces)
                     parts.Add(await SaveAsync(run, writer, snapshot.FindKeyspace(name)!));
-                writer.Finish(new(id, snapshot.Catalog.DatabaseId, at, snapshot.Catalog.NextRangeId, previous is null ? null : new(request.Since!, previous.Id), parts));
+                writer.Finish(
+                    new(
+                        id,
+                        snapshot.Catalog.DatabaseId,
+                        at,
+                        snapshot.Catalog.NextRangeId,
+                        previous is null ? null : new(request.Since!, previous.Id),
+                        parts
+                    )
+                );
             }
 
             await run.ConfirmAsync();
@@ -47,7 +66,11 @@ internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapsh
     {
         var incarnation = map.Ranges[0].Id.Value;
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
-        if (hasHistory && previous?.Parts.FirstOrDefault(part => part.Incarnation == incarnation) is { } earlier && await TrySaveChangesAsync(run, writer, map))
+        if (
+            hasHistory
+            && previous?.Parts.FirstOrDefault(part => part.Incarnation == incarnation) is { } earlier
+            && await TrySaveChangesAsync(run, writer, map)
+        )
             return Part(isIncremental: true, earlier.HistoryFrom);
         var from = hasHistory ? Timestamp.Zero : at;
         await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
@@ -60,10 +83,19 @@ internal sealed class BackupSteps(KeyspaceTransfer transfer, MetaSnapshot snapsh
         return Part(isIncremental: false, from);
 
         BackupPart Part(bool isIncremental, Timestamp historyFrom) =>
-            new(map.Keyspace, incarnation, [.. map.Ranges.Select(range => range.Start)], isIncremental, historyFrom, writer.EndPart());
+            new(
+                map.Keyspace,
+                incarnation,
+                [.. map.Ranges.Select(range => range.Start)],
+                isIncremental,
+                historyFrom,
+                writer.EndPart()
+            );
     }
 
-    /// <returns>False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.</returns>
+    /// <returns>
+    /// False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.
+    /// </returns>
     private async Task<bool> TrySaveChangesAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
         await foreach (var page in transfer.ReadAsync(run, map, previous!.Timestamp, at, changesOnly: true))

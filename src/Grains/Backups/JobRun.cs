@@ -6,7 +6,15 @@ using GrainDb.Interfaces.Errors;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>A job on the node that runs it: its pace, its progress, and its retries. One caller at a time.</summary>
-internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, MetaRequests requests, long bytesPerSecond, TimeProvider time, CancellationToken stopping)
+internal sealed class JobRun(
+    BackupJob job,
+    BackupJobs jobs,
+    MetaCache meta,
+    MetaRequests requests,
+    long bytesPerSecond,
+    TimeProvider time,
+    CancellationToken stopping
+)
 {
     /// <summary>Each report makes all nodes read the meta range.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
@@ -28,7 +36,9 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, Met
     public async Task PassAsync(long bytes)
     {
         _bytes += bytes;
-        if (TimeSpan.FromSeconds((double)bytes / bytesPerSecond) - time.GetElapsedTime(_pacedAt) is { Ticks: > 0 } early)
+        if (
+            TimeSpan.FromSeconds((double)bytes / bytesPerSecond) - time.GetElapsedTime(_pacedAt) is { Ticks: > 0 } early
+        )
             await Task.Delay(early, time, stopping);
         _pacedAt = time.GetTimestamp();
     }
@@ -41,30 +51,41 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, Met
         stopping.ThrowIfCancellationRequested();
         if (time.GetElapsedTime(_reportedAt) >= ReportInterval)
         {
-            await ChangeAsync(_ => []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the next report may succeed
+            // The next report may succeed.
+            await ChangeAsync(_ => []).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _reportedAt = time.GetTimestamp();
         }
 
         if (meta.Current!.RunningJob?.Job.Id != job.Id)
-            throw BackupFailures.Of(ErrorCode.BackupConflict, meta.Current.FindJob(job.Id)?.Error ?? "the job has ended");
+            throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                meta.Current.FindJob(job.Id)?.Error ?? "the job has ended"
+            );
     }
 
     /// <summary>Runs a step that may be repeated, until it succeeds or fails for good.</summary>
     public async Task<T> RetryAsync<T>(Func<Task<T>> step)
     {
         T result = default!;
-        await RetryAsync(async () => { result = await step(); });
+        await RetryAsync(async () =>
+        {
+            result = await step();
+        });
         return result;
     }
 
     /// <inheritdoc cref="RetryAsync{T}"/>
-    public Task RetryAsync(Func<Task> step) => RepeatAsync(async () =>
-    {
-        await ContinueAsync();
-        await step();
-    });
+    public Task RetryAsync(Func<Task> step) =>
+        RepeatAsync(async () =>
+        {
+            await ContinueAsync();
+            await step();
+        });
 
-    /// <summary>Like <see cref="ContinueAsync"/>, but with a fresh view. This node's view may lack the job, or a cancellation at another node.</summary>
+    /// <summary>
+    /// Like <see cref="ContinueAsync"/>, but with a fresh view. This node's view may lack the job, or a cancellation at
+    /// another node.
+    /// </summary>
     public async Task ConfirmAsync()
     {
         await RepeatAsync(() => requests.RefreshAsync(stopping));
@@ -72,18 +93,22 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, Met
     }
 
     /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
-    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
+    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) =>
+        jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
 
     /// <inheritdoc cref="BackupJobs.SetFenceAsync"/>
     public Task SetFenceAsync(FenceState fence) => RetryAsync(() => jobs.SetFenceAsync(job.Id, fence, stopping));
 
     /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
-    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) => RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
+    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) =>
+        RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
 
     /// <summary>Ends the job as failed, unless it has ended.</summary>
     public Task FailAsync(string error) => RepeatAsync(() => jobs.FailAsync(job.Id, error, stopping));
 
-    /// <summary>Does not ask whether the job still runs, because an attempt without an answer may have ended it.</summary>
+    /// <summary>
+    /// Does not ask whether the job still runs, because an attempt without an answer may have ended it.
+    /// </summary>
     private async Task RepeatAsync(Func<Task> step)
     {
         var budget = new TimeBudget(time, Patience);
@@ -94,7 +119,8 @@ internal sealed class JobRun(BackupJob job, BackupJobs jobs, MetaCache meta, Met
                 await step();
                 return;
             }
-            catch (GrainDbException exception) when (exception.Failure is { Retryable: true } or { Outcome: Outcome.Unknown } && !budget.IsOver)
+            catch (GrainDbException exception)
+                when (exception.Failure is { Retryable: true } or { Outcome: Outcome.Unknown } && !budget.IsOver)
             {
                 await Task.Delay(RetryPause, time, stopping);
             }

@@ -8,20 +8,45 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Backups;
 
-/// <summary>Runs jobs beyond the request that began them, until the node stops. A stop does not wait for them: it leaves what a crash leaves.</summary>
-internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache meta, MetaRequests requests, TimeProvider time, ILogger<JobRunner> logger) : BackgroundLoop
+/// <summary>
+/// Runs jobs beyond the request that began them, until the node stops. A stop does not wait for them: it leaves what a
+/// crash leaves.
+/// </summary>
+internal sealed class JobRunner(
+    NodeOptions node,
+    BackupJobs jobs,
+    MetaCache meta,
+    MetaRequests requests,
+    TimeProvider time,
+    ILogger<JobRunner> logger
+) : BackgroundLoop
 {
-    private readonly TaskCompletionSource<CancellationToken> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<CancellationToken> _started = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
 
     protected override ILogger Logger => logger;
 
-    /// <summary>Writes the job's row and begins its steps. The caller cannot cancel this, or a row could be left that no node works on.</summary>
-    public async Task<BegunJob> BeginAsync(BackupJob job, long nextRangeId, IdempotencyStamp? idempotency, Func<JobRun, Task> steps)
+    /// <summary>
+    /// Writes the job's row and begins its steps. The caller cannot cancel this, or a row could be left that no node
+    /// works on.
+    /// </summary>
+    public async Task<BegunJob> BeginAsync(
+        BackupJob job,
+        long nextRangeId,
+        IdempotencyStamp? idempotency,
+        Func<JobRun, Task> steps
+    )
     {
         var stopping = await _started.Task;
         var begun = await jobs.BeginAsync(job, nextRangeId, idempotency, stopping);
         if (!begun.IsRepeated)
-            Task.Run(() => CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, time, stopping), steps), stopping).Ignore();
+            Task.Run(
+                    () =>
+                        CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, time, stopping), steps),
+                    stopping
+                )
+                .Ignore();
         return begun;
     }
 
@@ -40,11 +65,14 @@ internal sealed class JobRunner(NodeOptions node, BackupJobs jobs, MetaCache met
         }
         catch (Exception exception) when (!run.Stopping.IsCancellationRequested)
         {
-            var isExpected = exception is GrainDbException or InvalidDataException or IOException or UnauthorizedAccessException;
+            var isExpected =
+                exception is GrainDbException or InvalidDataException or IOException or UnauthorizedAccessException;
             BackupLog.Failed(logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
 
             // If this write fails too, the job ends by its silence.
-            await run.FailAsync(isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it");
+            await run.FailAsync(
+                isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it"
+            );
         }
     }
 }

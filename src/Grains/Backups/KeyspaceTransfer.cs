@@ -12,46 +12,98 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Backups;
 
-/// <summary>Reads and writes the content of whole keyspaces for a job. Each page is routed anew by its key, so ranges may split, move and change leaders meanwhile.</summary>
-internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, EventualPartitions partitions, EventualTransport transport, TimeProvider time)
+/// <summary>
+/// Reads and writes the content of whole keyspaces for a job. Each page is routed anew by its key, so ranges may split,
+/// move and change leaders meanwhile.
+/// </summary>
+internal sealed class KeyspaceTransfer(
+    MetaCache meta,
+    RangeCalls calls,
+    EventualPartitions partitions,
+    EventualTransport transport,
+    TimeProvider time
+)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Finds the same keyspace in a newer view, and not another one of its name.</summary>
     public static KeyspaceMap Find(MetaSnapshot snapshot, KeyspaceMap map) =>
-        snapshot.FindKeyspace(map.Keyspace.Name) is { IsGoing: false } found && found.Ranges[0].Id == map.Ranges[0].Id ? found : throw Deleted(map.Keyspace.Name);
+        snapshot.FindKeyspace(map.Keyspace.Name) is { IsGoing: false } found && found.Ranges[0].Id == map.Ranges[0].Id
+            ? found
+            : throw Deleted(map.Keyspace.Name);
 
-    /// <summary>Whether enough replicas have restored states: a majority in every region, because a read at level local asks only its own.</summary>
-    public static bool IsRestored(MetaSnapshot snapshot, RangeDescriptor partition, Predicate<Guid> hasStates) => PartitionPages.IsQuorum(
-        new PartitionConfiguration(partition.Generation, partition.Replicas, [], []) { Regions = EventualPartitions.RegionsOf(snapshot, partition.Nodes) }, hasStates);
+    /// <summary>
+    /// Whether enough replicas have restored states: a majority in every region, because a read at level local asks
+    /// only its own.
+    /// </summary>
+    public static bool IsRestored(MetaSnapshot snapshot, RangeDescriptor partition, Predicate<Guid> hasStates) =>
+        PartitionPages.IsQuorum(
+            new PartitionConfiguration(partition.Generation, partition.Replicas, [], [])
+            {
+                Regions = EventualPartitions.RegionsOf(snapshot, partition.Nodes),
+            },
+            hasStates
+        );
 
-    /// <summary>Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.</summary>
-    public IAsyncEnumerable<ExportPage> ReadAsync(JobRun run, KeyspaceMap map, Timestamp after, Timestamp upTo, bool changesOnly) =>
+    /// <summary>
+    /// Reads a keyspace as <see cref="RangeExport"/> says. An eventual one has no timestamps: it is read as it is.
+    /// </summary>
+    public IAsyncEnumerable<ExportPage> ReadAsync(
+        JobRun run,
+        KeyspaceMap map,
+        Timestamp after,
+        Timestamp upTo,
+        bool changesOnly
+    ) =>
         map.Keyspace.Family == KeyspaceFamily.Strong
             ? ReadRangesAsync(run, map, new([], Timestamp.Max, after, upTo, changesOnly, Generation: 0))
             : ReadPartitionsAsync(run, map, ofAll: false);
 
-    /// <summary>Reads all versions, and misses no acknowledged write. One replica alone can acknowledge an eventual write, so all that are not lost must answer.</summary>
+    /// <summary>
+    /// Reads all versions, and misses no acknowledged write. One replica alone can acknowledge an eventual write, so
+    /// all that are not lost must answer.
+    /// </summary>
     public IAsyncEnumerable<ExportPage> ReadEveryWriteAsync(JobRun run, KeyspaceMap map, Timestamp upTo) =>
-        map.Keyspace.Family == KeyspaceFamily.Strong ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false) : ReadPartitionsAsync(run, map, ofAll: true);
+        map.Keyspace.Family == KeyspaceFamily.Strong
+            ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false)
+            : ReadPartitionsAsync(run, map, ofAll: true);
 
-    /// <summary>Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor moves.</summary>
+    /// <summary>
+    /// Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor
+    /// moves.
+    /// </summary>
     public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
-        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.KnowsRegions)) // some node cannot read a version that names its writer
-            rows = rows.Select(row => row with { Version = row.Version with { Value = StoredValue.WithoutWriter(row.Version.Value) } });
+        // Some node cannot read a version that names its writer.
+        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.KnowsRegions))
+            rows = rows.Select(row =>
+                row with
+                {
+                    Version = row.Version with { Value = StoredValue.WithoutWriter(row.Version.Value) },
+                }
+            );
         foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
         {
             var versions = VersionBlock.Encode(ofRange);
-            await (isStrong
-                ? ImportAsync(run, map, ofRange.Key, versions, Timestamp.Zero)
-                : run.RetryAsync(() => MergeAsync(Find(meta.Current!, map).Ranges[ofRange.Key], [.. ofRange.Select(row => new KeyState(row.Key, row.Version.Value))])));
+            await (
+                isStrong
+                    ? ImportAsync(run, map, ofRange.Key, versions, Timestamp.Zero)
+                    : run.RetryAsync(() =>
+                        MergeAsync(
+                            Find(meta.Current!, map).Ranges[ofRange.Key],
+                            [.. ofRange.Select(row => new KeyState(row.Key, row.Version.Value))]
+                        )
+                    )
+            );
             await run.PassAsync(versions.Length);
         }
     }
 
-    /// <summary>Ends the import of a strong keyspace. It refuses reads before <paramref name="historyFrom"/>, whose versions the backup lacks.</summary>
+    /// <summary>
+    /// Ends the import of a strong keyspace. It refuses reads before <paramref name="historyFrom"/>, whose versions the
+    /// backup lacks.
+    /// </summary>
     public async Task SealAsync(JobRun run, KeyspaceMap map, Timestamp historyFrom)
     {
         for (var index = 0; index < map.Ranges.Count; index++)
@@ -62,7 +114,9 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     {
         while (true)
         {
-            var page = await CallAsync(run, map, request.Key, (leader, generation) => leader.ExportAsync(request with { Generation = generation }));
+            var page = await CallAsync(run, map, request.Key, (leader, generation) =>
+                leader.ExportAsync(request with { Generation = generation })
+            );
             yield return page;
             if (page.NextKey is null)
                 yield break;
@@ -71,24 +125,28 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     }
 
     private Task<Failure?> ImportAsync(JobRun run, KeyspaceMap map, int index, byte[] versions, Timestamp threshold) =>
-        CallAsync(run, map, map.Ranges[index].Start, (leader, generation) => leader.ImportAsync(new(versions, threshold, generation)));
+        CallAsync(run, map, map.Ranges[index].Start, (leader, generation) =>
+            leader.ImportAsync(new(versions, threshold, generation))
+        );
 
     /// <summary>Calls the leader of a key. Imports are idempotent, so they are repeated like reads.</summary>
     private Task<T> CallAsync<T>(JobRun run, KeyspaceMap map, byte[] key, Func<IKeyRange, long, ValueTask<T>> call)
-        where T : IFailable<T>? => run.RetryAsync(async () =>
-    {
-        var result = await calls.RunAsync(
-            snapshot =>
-            {
-                var range = Find(snapshot, map).Find(key);
-                return call(calls.Leader(range.Id), range.Generation);
-            },
-            isWrite: false,
-            waitsForLeader: true,
-            CallTimeout,
-            run.Stopping);
-        return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
-    });
+        where T : IFailable<T>? =>
+        run.RetryAsync(async () =>
+        {
+            var result = await calls.RunAsync(
+                snapshot =>
+                {
+                    var range = Find(snapshot, map).Find(key);
+                    return call(calls.Leader(range.Id), range.Generation);
+                },
+                isWrite: false,
+                waitsForLeader: true,
+                CallTimeout,
+                run.Stopping
+            );
+            return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
+        });
 
     private async IAsyncEnumerable<ExportPage> ReadPartitionsAsync(JobRun run, KeyspaceMap map, bool ofAll)
     {
@@ -97,10 +155,12 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
             ReadOnlyMemory<byte> after = default;
             do
             {
-                (var rows, after) = PartitionPages.Merge(map.Keyspace.Conflict, await run.RetryAsync(() => ReadReplicasAsync(range, after, ofAll)));
+                (var rows, after) = PartitionPages.Merge(
+                    map.Keyspace.Conflict,
+                    await run.RetryAsync(() => ReadReplicasAsync(range, after, ofAll))
+                );
                 yield return new() { Versions = VersionBlock.Encode(rows) };
-            }
-            while (!after.IsEmpty);
+            } while (!after.IsEmpty);
         }
     }
 
@@ -108,30 +168,71 @@ internal sealed class KeyspaceTransfer(MetaCache meta, RangeCalls calls, Eventua
     {
         var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
         var requests = configuration.All.Select(async replica =>
-            (replica.Id, Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after)) ?? StatesPage.Refused));
-        var needed = configuration.Members.Where(replica => ofAll && !meta.Current!.Lost.Contains(replica.Node)).ToList();
-        return await QuorumAnswers.CollectAsync(requests, AreEnough, time) is { } answers ? [.. answers.Select(answer => answer.Page)]
-            : ofAll ? throw BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': a replica does not answer, and a restore of everything needs all nodes")
+            (
+                replica.Id,
+                Page: await transport.ExportAsync(range.Id, replica, new(replica.Id, configuration.Version, after))
+                    ?? StatesPage.Refused
+            )
+        );
+        var needed = configuration
+            .Members.Where(replica => ofAll && !meta.Current!.Lost.Contains(replica.Node))
+            .ToList();
+        return await QuorumAnswers.CollectAsync(requests, AreEnough, time) is { } answers
+                ? [.. answers.Select(answer => answer.Page)]
+            : ofAll
+                ? throw BackupFailures.Of(
+                    ErrorCode.Unavailable,
+                    $"partition {range.Id} of keyspace '{range.Keyspace}': "
+                        + "a replica does not answer, and a restore of everything needs all nodes"
+                )
             : throw NoQuorum(range);
 
         bool AreEnough((Guid Id, StatesPage Page)[] some)
         {
             var counting = some.Where(answer => answer.Page.Counts).Select(answer => answer.Id).ToHashSet();
-            return PartitionPages.IsQuorum(configuration, counting.Contains) && needed.TrueForAll(replica => counting.Contains(replica.Id));
+            return PartitionPages.IsQuorum(configuration, counting.Contains)
+                && needed.TrueForAll(replica => counting.Contains(replica.Id));
         }
     }
 
-    /// <summary>The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by comparison once the keyspace serves.</summary>
+    /// <summary>
+    /// The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by
+    /// comparison once the keyspace serves.
+    /// </summary>
     private async Task MergeAsync(RangeDescriptor range, KeyState[] states)
     {
         var requests = range.Replicas.Select(async replica =>
-            (replica.Id, IsDone: await transport.MergeAsync(range.Id, replica, new(replica.Id, range.Generation, Epoch: 0, states)) is { Outcome: EventualOutcome.Done }));
-        if (await QuorumAnswers.CollectAsync(requests, some => IsRestored(meta.Current!, range, id => Array.Exists(some, answer => answer.IsDone && answer.Id == id)), time) is null)
+            (
+                replica.Id,
+                IsDone: await transport.MergeAsync(
+                    range.Id,
+                    replica,
+                    new(replica.Id, range.Generation, Epoch: 0, states)
+                )
+                    is { Outcome: EventualOutcome.Done }
+            )
+        );
+        if (
+            await QuorumAnswers.CollectAsync(
+                requests,
+                some =>
+                    IsRestored(meta.Current!, range, id =>
+                        Array.Exists(some, answer => answer.IsDone && answer.Id == id)
+                    ),
+                time
+            )
+            is null
+        )
             throw NoQuorum(range);
     }
 
     private static GrainDbException NoQuorum(RangeDescriptor range) =>
-        BackupFailures.Of(ErrorCode.Unavailable, $"partition {range.Id} of keyspace '{range.Keyspace}': fewer than a majority of its replicas answer in some region");
+        BackupFailures.Of(
+            ErrorCode.Unavailable,
+            $"partition {range.Id} of keyspace '{range.Keyspace}': "
+                + "fewer than a majority of its replicas answer in some region"
+        );
 
-    private static GrainDbException Deleted(string keyspace) => BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{keyspace}' was deleted meanwhile");
+    private static GrainDbException Deleted(string keyspace) =>
+        BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{keyspace}' was deleted meanwhile");
 }

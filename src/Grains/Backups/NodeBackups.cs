@@ -13,47 +13,91 @@ namespace GrainDb.Grains.Backups;
 
 /// <summary>Checks requests against this node's backup directory and the cluster, and begins their jobs.</summary>
 internal sealed class NodeBackups(
-    NodeOptions node, IWalFileSystem files, MetaRequests meta, CoordinatorContext context, BackupJobs jobs, JobRunner runner, KeyspaceTransfer transfer, RestoreSteps restore) : IBackups
+    NodeOptions node,
+    IWalFileSystem files,
+    MetaRequests meta,
+    CoordinatorContext context,
+    BackupJobs jobs,
+    JobRunner runner,
+    KeyspaceTransfer transfer,
+    RestoreSteps restore
+) : IBackups
 {
-    private BackupDirectory Directory => node.BackupDirectory is { } path
-        ? new(files, path)
-        : throw BackupFailures.Of(ErrorCode.BackupConflict, $"node {node.Name} has no directory for backups; start it with --backups DIR");
+    private BackupDirectory Directory =>
+        node.BackupDirectory is { } path
+            ? new(files, path)
+            : throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"node {node.Name} has no directory for backups; start it with --backups DIR"
+            );
 
-    public async Task<BegunJob> BeginBackupAsync(BackupRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginBackupAsync(
+        BackupRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
             return repeated;
         if (request is { Since: not null, History: false })
-            throw BackupFailures.Invalid("an incremental backup is the history since the previous one, so it cannot be taken without history");
+            throw BackupFailures.Invalid(
+                "an incremental backup is the history since the previous one, so it cannot be taken without history"
+            );
         var previous = request.Since is null ? null : ReadFiles(() => OpenChain("since", request.Since))[0].Manifest;
         var at = await PresentSnapshot.SettleAsync(context, cancellationToken);
-        var name = CheckName("to", request.To ?? at.ToTime().ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture));
+        var name = CheckName(
+            "to",
+            request.To ?? at.ToTime().ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture)
+        );
         if (Directory.Contains(name))
-            throw BackupFailures.Of(ErrorCode.BackupConflict, $"backup '{name}' exists, and backups are never overwritten; choose another name");
+            throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"backup '{name}' exists, and backups are never overwritten; choose another name"
+            );
         var snapshot = await meta.RefreshAsync(cancellationToken);
         BackupJobs.RequireRoom(snapshot, BackupJobKind.Backup);
         if (previous is not null && (previous.Database != snapshot.Catalog.DatabaseId || previous.Timestamp >= at))
-            throw BackupFailures.Invalid($"since: '{request.Since}' is no earlier backup of this database; take a full backup");
+            throw BackupFailures.Invalid(
+                $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
+            );
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
         var job = NewJob(BackupJobKind.Backup, name, at, steps.Keyspaces);
-        return await runner.BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, Directory)).WaitAsync(cancellationToken);
+        return await runner
+            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, Directory))
+            .WaitAsync(cancellationToken);
     }
 
-    public async Task<BegunJob> BeginRestoreAsync(RestoreRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public async Task<BegunJob> BeginRestoreAsync(
+        RestoreRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
             return repeated;
         var chain = ReadFiles(() => OpenChain("from", request.From));
         var snapshot = await meta.RefreshAsync(cancellationToken);
         BackupJobs.RequireRoom(snapshot, BackupJobKind.Restore);
-        if (!snapshot.Catalog.HadCache || BackupJobs.MissingDefaults(snapshot).Any() || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null))
-            throw BackupFailures.Of(ErrorCode.Unavailable, "the database is creating its own keyspaces; try again in a moment");
+        if (
+            !snapshot.Catalog.HadCache
+            || BackupJobs.MissingDefaults(snapshot).Any()
+            || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null)
+        )
+            throw BackupFailures.Of(
+                ErrorCode.Unavailable,
+                "the database is creating its own keyspaces; try again in a moment"
+            );
         var plan = ReadFiles(() => RestorePlan.Of(request, chain, snapshot, node.Region));
         var manifest = chain[0].Manifest;
         if (!context.Clock.TryReceive(manifest.Timestamp))
-            throw BackupFailures.Invalid($"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, so versions would go back; correct the clocks, or wait");
+            throw BackupFailures.Invalid(
+                $"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, "
+                    + "so versions would go back; correct the clocks, or wait"
+            );
         var job = NewJob(BackupJobKind.Restore, request.From, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
-        return await runner.BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan)).WaitAsync(cancellationToken);
+        return await runner
+            .BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan))
+            .WaitAsync(cancellationToken);
     }
 
     public async Task<BackupList> ListAsync(CancellationToken cancellationToken)
@@ -84,13 +128,27 @@ internal sealed class NodeBackups(
 
             whole.Add(new(name, manifest.Id));
             var (at, parts) = (manifest.Timestamp, manifest.Parts);
-            views.Push(new(name, at.ToString(), at.ToTime(), manifest.Since?.Name, parts.Sum(part => part.Blocks.Length), [.. parts.Select(part => part.Keyspace.Name)]));
+            views.Push(
+                new(
+                    name,
+                    at.ToString(),
+                    at.ToTime(),
+                    manifest.Since?.Name,
+                    parts.Sum(part => part.Blocks.Length),
+                    [.. parts.Select(part => part.Keyspace.Name)]
+                )
+            );
         }
 
-        return new([.. views], problems, [.. snapshot.BackupJobs.Select(row => row.Job).OrderByDescending(job => job.StartedAt)]);
+        return new(
+            [.. views],
+            problems,
+            [.. snapshot.BackupJobs.Select(row => row.Job).OrderByDescending(job => job.StartedAt)]
+        );
     }
 
-    public async Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).FindJob(id);
+    public async Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken) =>
+        (await meta.RefreshAsync(cancellationToken)).FindJob(id);
 
     public async Task<BackupJob?> CancelAsync(string id, CancellationToken cancellationToken)
     {
@@ -99,16 +157,32 @@ internal sealed class NodeBackups(
     }
 
     private BackupJob NewJob(BackupJobKind kind, string backup, Timestamp at, IEnumerable<string> keyspaces) =>
-        new(Guid.NewGuid().ToString("N"), kind, backup, node.Name, at.ToString(), [.. keyspaces], context.Time.GetUtcNow());
+        new(
+            Guid.NewGuid().ToString("N"),
+            kind,
+            backup,
+            node.Name,
+            at.ToString(),
+            [.. keyspaces],
+            context.Time.GetUtcNow()
+        );
 
-    private IReadOnlyList<BackupFile> OpenChain(string member, string name) => Directory.Contains(CheckName(member, name))
-        ? Directory.ChainOf(Directory.Open(name))
-        : throw BackupFailures.Of(
-            ErrorCode.BackupNotFound, $"node {node.Name} has no file {name}{BackupDirectory.Extension} in its directory for backups; if the nodes do not share it, ask the node that has the file");
+    private IReadOnlyList<BackupFile> OpenChain(string member, string name) =>
+        Directory.Contains(CheckName(member, name))
+            ? Directory.ChainOf(Directory.Open(name))
+            : throw BackupFailures.Of(
+                ErrorCode.BackupNotFound,
+                $"node {node.Name} has no file {name}{BackupDirectory.Extension} in its directory for backups; "
+                    + "if the nodes do not share it, ask the node that has the file"
+            );
 
-    private static string CheckName(string member, string name) => BackupDirectory.IsName(name)
-        ? name
-        : throw BackupFailures.Invalid($"{member} must be the name of a backup, not a path: 1 to {BackupDirectory.MaxNameLength} of a-z A-Z 0-9 - _ . beginning with a letter or digit");
+    private static string CheckName(string member, string name) =>
+        BackupDirectory.IsName(name)
+            ? name
+            : throw BackupFailures.Invalid(
+                $"{member} must be the name of a backup, not a path: "
+                    + $"1 to {BackupDirectory.MaxNameLength} of a-z A-Z 0-9 - _ . beginning with a letter or digit"
+            );
 
     private T ReadFiles<T>(Func<T> read)
     {
@@ -122,7 +196,10 @@ internal sealed class NodeBackups(
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw BackupFailures.Of(ErrorCode.Unavailable, $"node {node.Name} cannot read its backups: {exception.Message}");
+            throw BackupFailures.Of(
+                ErrorCode.Unavailable,
+                $"node {node.Name} cannot read its backups: {exception.Message}"
+            );
         }
     }
 }

@@ -1,13 +1,19 @@
 namespace GrainDb.Grains.Backups;
 
-/// <summary>Waits for the replicas of a partition, so that a silent one does not cost its timeout for each page.</summary>
+/// <summary>
+/// Waits for the replicas of a partition, so that a silent one does not cost its timeout for each page.
+/// </summary>
 internal static class QuorumAnswers
 {
     /// <summary>How long the others may take after a quorum. They may have writes that reached no quorum.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(200);
 
     /// <returns>The answers that came in time; null if all together are no quorum.</returns>
-    public static async Task<T[]?> CollectAsync<T>(IEnumerable<Task<T>> requests, Predicate<T[]> isQuorum, TimeProvider time)
+    public static async Task<T[]?> CollectAsync<T>(
+        IEnumerable<Task<T>> requests,
+        Predicate<T[]> isQuorum,
+        TimeProvider time
+    )
     {
         var calls = requests.ToArray();
         await foreach (var _ in Task.WhenEach(calls))

@@ -14,13 +14,26 @@ namespace GrainDb.Grains.Backups;
 /// <param name="Keyspaces">Each saved keyspace, with the configuration that it gets.</param>
 /// <param name="Replaced">Keyspaces that every new cluster has, and that make room if they are empty.</param>
 internal sealed record RestorePlan(
-    IReadOnlyList<BackupFile> Chain, Timestamp At, IReadOnlyList<(SavedKeyspace Saved, KeyspaceDescriptor Target)> Keyspaces, IReadOnlyList<KeyspaceMap> Replaced)
+    IReadOnlyList<BackupFile> Chain,
+    Timestamp At,
+    IReadOnlyList<(SavedKeyspace Saved, KeyspaceDescriptor Target)> Keyspaces,
+    IReadOnlyList<KeyspaceMap> Replaced
+)
 {
-    /// <summary>Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their logs (<see cref="RestoredSagas"/>).</summary>
-    public static bool NeedsHistory(KeyspaceDescriptor keyspace) => keyspace.Family == KeyspaceFamily.Strong && !SystemKeyspaces.HasSagas(keyspace.Name);
+    /// <summary>
+    /// Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their
+    /// logs (<see cref="RestoredSagas"/>).
+    /// </summary>
+    public static bool NeedsHistory(KeyspaceDescriptor keyspace) =>
+        keyspace.Family == KeyspaceFamily.Strong && !SystemKeyspaces.HasSagas(keyspace.Name);
 
     /// <exception cref="GrainDbException">The request does not fit the backup or the cluster.</exception>
-    public static RestorePlan Of(RestoreRequest request, IReadOnlyList<BackupFile> chain, MetaSnapshot snapshot, string ownRegion)
+    public static RestorePlan Of(
+        RestoreRequest request,
+        IReadOnlyList<BackupFile> chain,
+        MetaSnapshot snapshot,
+        string ownRegion
+    )
     {
         // A time means the end of its millisecond, so the time of the backup itself lies just above its timestamp.
         var newest = chain[0].Manifest.Timestamp;
@@ -29,72 +42,147 @@ internal sealed record RestorePlan(
         var at = request.At.IsZero || request.At > newest ? newest : request.At;
         RefuseDeleted(request, chain, at);
         var keyspaces = Choose(request, Existing(request, SavedKeyspace.At(chain, at), at), at);
-        if (keyspaces.Select(saved => saved.Part).Where(part => NeedsHistory(part.Keyspace)).MaxBy(part => part.HistoryFrom) is { } shortest && shortest.HistoryFrom > at)
+        if (
+            keyspaces
+                .Select(saved => saved.Part)
+                .Where(part => NeedsHistory(part.Keyspace))
+                .MaxBy(part => part.HistoryFrom)
+                is { } shortest
+            && shortest.HistoryFrom > at
+        )
         {
-            var detail = $"the backup lacks keyspace '{shortest.Keyspace.Name}' at {Show(at)}; the next moment that it has is {Show(shortest.HistoryFrom)}";
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with { GcThreshold = shortest.HistoryFrom });
+            var detail =
+                $"the backup lacks keyspace '{shortest.Keyspace.Name}' at {Show(at)}; "
+                + $"the next moment that it has is {Show(shortest.HistoryFrom)}";
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with
+                {
+                    GcThreshold = shortest.HistoryFrom,
+                }
+            );
         }
 
-        var targets = keyspaces.ConvertAll(saved => (Saved: saved, Target: TargetOf(saved.Part.Keyspace, request.As, at, snapshot, ownRegion)));
+        var targets = keyspaces.ConvertAll(saved =>
+            (Saved: saved, Target: TargetOf(saved.Part.Keyspace, request.As, at, snapshot, ownRegion))
+        );
         var taken = targets.Select(pair => snapshot.FindKeyspace(pair.Target.Name)).OfType<KeyspaceMap>().ToList();
         foreach (var map in taken)
         {
             if (map.State != KeyspaceState.Active)
-                throw BackupFailures.Of(ErrorCode.Unavailable, $"keyspace '{map.Keyspace.Name}' is being created or deleted; try again in a moment");
-            if (request.Keyspace is not null || map.Keyspace is not ({ IsSystem: true } or { Name: SystemKeyspaces.Default or SystemKeyspaces.Cache }))
+                throw BackupFailures.Of(
+                    ErrorCode.Unavailable,
+                    $"keyspace '{map.Keyspace.Name}' is being created or deleted; try again in a moment"
+                );
+            if (
+                request.Keyspace is not null
+                || map.Keyspace
+                    is not ({ IsSystem: true } or { Name: SystemKeyspaces.Default or SystemKeyspaces.Cache })
+            )
                 throw InTheWay(map, "exists");
         }
 
         return new(chain, at, targets, taken);
     }
 
-    public static GrainDbException InTheWay(KeyspaceMap map, string why) => BackupFailures.Of(
-        ErrorCode.KeyspaceExists, $"keyspace '{map.Keyspace.Name}' {why}, and a restore overwrites nothing; restore one keyspace under a new name, or all into a new cluster");
+    public static GrainDbException InTheWay(KeyspaceMap map, string why) =>
+        BackupFailures.Of(
+            ErrorCode.KeyspaceExists,
+            $"keyspace '{map.Keyspace.Name}' {why}, and a restore overwrites nothing; "
+                + "restore one keyspace under a new name, or all into a new cluster"
+        );
 
-    /// <summary>No backup has the last changes of a keyspace that was deleted between two backups, or the time of its deletion.</summary>
+    /// <summary>
+    /// No backup has the last changes of a keyspace that was deleted between two backups, or the time of its deletion.
+    /// </summary>
     private static void RefuseDeleted(RestoreRequest request, IReadOnlyList<BackupFile> chain, Timestamp at)
     {
         var next = chain.Last(file => file.Manifest.Timestamp >= at).Manifest;
         if (next.Timestamp == at || chain.FirstOrDefault(file => file.Manifest.Timestamp < at) is not { } previous)
             return;
         var known = next.Parts.Where(part => part.Keyspace.CreatedAt <= at).Select(part => part.Keyspace.Name);
-        if (previous.Manifest.Parts.Select(part => part.Keyspace.Name).Except(known).FirstOrDefault(name => request.Keyspace is null || name == request.Keyspace) is { } deleted)
+        if (
+            previous
+                .Manifest.Parts.Select(part => part.Keyspace.Name)
+                .Except(known)
+                .FirstOrDefault(name => request.Keyspace is null || name == request.Keyspace) is
+            { } deleted
+        )
         {
-            throw BackupFailures.Invalid($"keyspace '{deleted}' may have existed at {Show(at)}, but was deleted before the next backup; "
-                + $"restore it, or everything, from backup '{next.Since!.Name}' without at. The other keyspaces can be restored to this moment one by one");
+            throw BackupFailures.Invalid(
+                $"keyspace '{deleted}' may have existed at {Show(at)}, but was deleted before the next backup; "
+                    + $"restore it, or everything, from backup '{next.Since!.Name}' without at. "
+                    + "The other keyspaces can be restored to this moment one by one"
+            );
         }
     }
 
-    /// <summary>A restored keyspace has history from before its creation. That belongs to everything only if the whole database was restored later.</summary>
+    /// <summary>
+    /// A restored keyspace has history from before its creation. That belongs to everything only if the whole database
+    /// was restored later.
+    /// </summary>
     private static List<SavedKeyspace> Existing(RestoreRequest request, IReadOnlyList<SavedKeyspace> all, Timestamp at)
     {
-        var takesRestored = request.Keyspace is not null || all.Any(saved => saved.Part.Keyspace.IsSystem && at <= saved.Part.Keyspace.RestoredTo);
-        return [.. all.Where(saved => saved.Part.Keyspace.CreatedAt <= at || (takesRestored && at <= saved.Part.Keyspace.RestoredTo))];
+        var takesRestored =
+            request.Keyspace is not null
+            || all.Any(saved => saved.Part.Keyspace.IsSystem && at <= saved.Part.Keyspace.RestoredTo);
+        return
+        [
+            .. all.Where(saved =>
+                saved.Part.Keyspace.CreatedAt <= at || (takesRestored && at <= saved.Part.Keyspace.RestoredTo)
+            ),
+        ];
     }
 
     private static List<SavedKeyspace> Choose(RestoreRequest request, List<SavedKeyspace> all, Timestamp at)
     {
         if (request.Keyspace is null)
         {
-            return request.As is not null ? throw BackupFailures.Invalid("as is the new name of one keyspace, so keyspace must be given too")
+            return request.As is not null
+                    ? throw BackupFailures.Invalid("as is the new name of one keyspace, so keyspace must be given too")
                 : all.Count == 0 ? throw BackupFailures.Invalid($"no keyspace of the backup existed at {Show(at)}")
                 : all;
         }
 
         var one = all.Find(saved => saved.Part.Keyspace.Name == request.Keyspace)
-            ?? throw BackupFailures.Of(ErrorCode.KeyspaceNotFound, $"the backup has no keyspace '{request.Keyspace}' that existed at {Show(at)}");
+            ?? throw BackupFailures.Of(
+                ErrorCode.KeyspaceNotFound,
+                $"the backup has no keyspace '{request.Keyspace}' that existed at {Show(at)}"
+            );
         if (one.Part.Keyspace.IsSystem)
-            throw BackupFailures.Of(ErrorCode.Forbidden, $"keyspace '{request.Keyspace}' belongs to the system, and is restored only with all others");
+            throw BackupFailures.Of(
+                ErrorCode.Forbidden,
+                $"keyspace '{request.Keyspace}' belongs to the system, and is restored only with all others"
+            );
         return one.Part.Keyspace.Family == KeyspaceFamily.Eventual && !request.At.IsZero
-            ? throw BackupFailures.Of(ErrorCode.UnsupportedForFamily, $"keyspace '{request.Keyspace}' is eventual and has no history; leave out at")
+            ? throw BackupFailures.Of(
+                ErrorCode.UnsupportedForFamily,
+                $"keyspace '{request.Keyspace}' is eventual and has no history; leave out at"
+            )
             : [one];
     }
 
-    /// <summary>A keyspace keeps those of its regions that the database has, and its replication factor if they have enough nodes.</summary>
-    public static KeyspaceDescriptor TargetOf(KeyspaceDescriptor saved, string? name, Timestamp at, MetaSnapshot snapshot, string ownRegion)
+    /// <summary>
+    /// A keyspace keeps those of its regions that the database has, and its replication factor if they have enough
+    /// nodes.
+    /// </summary>
+    public static KeyspaceDescriptor TargetOf(
+        KeyspaceDescriptor saved,
+        string? name,
+        Timestamp at,
+        MetaSnapshot snapshot,
+        string ownRegion
+    )
     {
-        var target = saved with { Name = name ?? saved.Name, ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor, RestoredTo = at };
-        if ((SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is { } invalid)
+        var target = saved with
+        {
+            Name = name ?? saved.Name,
+            ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor,
+            RestoredTo = at,
+        };
+        if (
+            (SystemKeyspaces.IsBackedUp(saved.Name) ? RegionRules.Check(target) : KeyspaceRules.Check(target)) is
+            { } invalid
+        )
             throw new GrainDbException(invalid);
         var region = RegionRules.RegionForNew(snapshot, target.Name, ownRegion);
         if (target.Regions is { } regions)
@@ -105,8 +193,18 @@ internal sealed record RestorePlan(
         var fits = target.Regions is null
             ? saved.ReplicationFactor <= snapshot.Rings.GetValueOrDefault(region)?.Nodes.Count
             : RegionRules.CheckIn(snapshot, asSaved) is null;
-        return fits && saved is { HasDefaultReplicationFactor: false, IsSystem: false, ReplicationFactor: >= 1 and <= KeyspaceLimits.MaxReplicationFactor } ? asSaved : target;
+        return
+            fits
+            && saved
+                is {
+                    HasDefaultReplicationFactor: false,
+                    IsSystem: false,
+                    ReplicationFactor: >= 1 and <= KeyspaceLimits.MaxReplicationFactor
+                }
+            ? asSaved
+            : target;
     }
 
-    private static string Show(Timestamp timestamp) => FormattableString.Invariant($"{timestamp.ToTime():yyyy-MM-dd'T'HH:mm:ss.fff'Z'} ({timestamp})");
+    private static string Show(Timestamp timestamp) =>
+        FormattableString.Invariant($"{timestamp.ToTime():yyyy-MM-dd'T'HH:mm:ss.fff'Z'} ({timestamp})");
 }

@@ -15,11 +15,18 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>
-/// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden keyspaces and fills them; (4) shows all
-/// of them and ends the job, in one write. After a crash before (4), <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
+/// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden
+/// keyspaces and fills them; (4) shows all of them and ends the job, in one write. After a crash before (4),
+/// <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
 /// </summary>
 internal sealed class RestoreSteps(
-    KeyspaceTransfer transfer, KeyspaceCatalog catalog, MetaCache meta, CoordinatorContext context, IGrainFactory grains, IEnumerable<SagaDefinition> builtIn)
+    KeyspaceTransfer transfer,
+    KeyspaceCatalog catalog,
+    MetaCache meta,
+    CoordinatorContext context,
+    IGrainFactory grains,
+    IEnumerable<SagaDefinition> builtIn
+)
 {
     public async Task RunAsync(JobRun run, RestorePlan plan)
     {
@@ -35,20 +42,35 @@ internal sealed class RestoreSteps(
             filled.Add(map);
         }
 
-        await run.FinishAsync(snapshot => InState(snapshot, filled, KeyspaceState.Active).Concat(PlaceAgain(before, snapshot, filled)));
+        await run.FinishAsync(snapshot =>
+            InState(snapshot, filled, KeyspaceState.Active).Concat(PlaceAgain(before, snapshot, filled))
+        );
     }
 
-    /// <summary>The balancer skips hidden keyspaces, and plans once for each change of the nodes. An empty basis makes it plan again.</summary>
-    internal static IEnumerable<MetaChange> PlaceAgain(MetaSnapshot before, MetaSnapshot now, IEnumerable<KeyspaceMap> filled)
+    /// <summary>
+    /// The balancer skips hidden keyspaces, and plans once for each change of the nodes. An empty basis makes it plan
+    /// again.
+    /// </summary>
+    internal static IEnumerable<MetaChange> PlaceAgain(
+        MetaSnapshot before,
+        MetaSnapshot now,
+        IEnumerable<KeyspaceMap> filled
+    )
     {
-        var isStale = before.Catalog.RingVersion != now.Catalog.RingVersion
+        var isStale =
+            before.Catalog.RingVersion != now.Catalog.RingVersion
             || PlacementPlanner.BasisOf(before.Nodes, before.Lost) != PlacementPlanner.BasisOf(now.Nodes, now.Lost)
             || filled.SelectMany(map => map.Ranges).SelectMany(range => range.Nodes).Any(now.IsGone);
-        return isStale && now.Balancer is { } balancer ? [MetaChange.Put(MetaRows.BalancerKey, balancer with { Basis = "" })] : [];
+        return isStale && now.Balancer is { } balancer
+            ? [MetaChange.Put(MetaRows.BalancerKey, balancer with { Basis = "" })]
+            : [];
     }
 
-    private static IEnumerable<MetaChange> InState(MetaSnapshot snapshot, IEnumerable<KeyspaceMap> maps, KeyspaceState state) =>
-        maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));
+    private static IEnumerable<MetaChange> InState(
+        MetaSnapshot snapshot,
+        IEnumerable<KeyspaceMap> maps,
+        KeyspaceState state
+    ) => maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));
 
     private async Task MakeRoomAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
     {
@@ -63,7 +85,15 @@ internal sealed class RestoreSteps(
         await RequireEmptyAsync(run, replaced);
 
         // An attempt without an answer may have hidden them already.
-        await run.RetryAsync(() => run.ChangeAsync(snapshot => InState(snapshot, replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null), KeyspaceState.Deleting)));
+        await run.RetryAsync(() =>
+            run.ChangeAsync(snapshot =>
+                InState(
+                    snapshot,
+                    replaced.Where(map => snapshot.FindActive(map.Keyspace.Name) is not null),
+                    KeyspaceState.Deleting
+                )
+            )
+        );
         foreach (var map in replaced)
             await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
         await run.SetFenceAsync(FenceState.Lifted);
@@ -82,28 +112,58 @@ internal sealed class RestoreSteps(
         }
     }
 
-    /// <summary>A node that seems to be down must answer too, until it counts as lost. It may only be cut off, and still take eventual writes.</summary>
+    /// <summary>
+    /// A node that seems to be down must answer too, until it counts as lost. It may only be cut off, and still take
+    /// eventual writes.
+    /// </summary>
     private Task RefreshAllViewsAsync()
     {
         var snapshot = meta.Current!;
-        return Task.WhenAll(snapshot.Members.Where(node => !snapshot.Lost.Contains(node.Name)).Select(node => grains.GetGrain<INodeGrain>(node.Name).RefreshViewAsync()
-            .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not answer, and a restore of everything needs all nodes"))));
+        return Task.WhenAll(
+            snapshot
+                .Members.Where(node => !snapshot.Lost.Contains(node.Name))
+                .Select(node =>
+                    grains
+                        .GetGrain<INodeGrain>(node.Name)
+                        .RefreshViewAsync()
+                        .OrThrowAsync(
+                            Failure.NotApplied(
+                                ErrorCode.Unavailable,
+                                $"node {node.Name} does not answer, and a restore of everything needs all nodes"
+                            )
+                        )
+                )
+        );
     }
 
     private bool IsData(KeyspaceDescriptor keyspace, MvccRow row) =>
-        keyspace.Name != SystemKeyspaces.Sagas || !builtIn.Any(definition => row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version)));
+        keyspace.Name != SystemKeyspaces.Sagas
+        || !builtIn.Any(definition =>
+            row.Key.Span.SequenceEqual(SagaKeys.Definition(definition.Name, definition.Version))
+        );
 
     private async Task<KeyspaceMap> CreateAsync(JobRun run, KeyspaceDescriptor target, IReadOnlyList<byte[]> starts)
     {
-        // One write creates all ranges. Of more than it can hold, neighbours become one range, which splits again later.
-        byte[][] kept = [.. starts.Chunk(((starts.Count - 1) / KeyspaceLimits.MaxPartitions) + 1).Select(neighbours => neighbours[0])];
+        // One write creates all ranges. Of more than it can hold, neighbours become one range, which splits again
+        // later.
+        byte[][] kept =
+        [
+            .. starts
+                .Chunk(((starts.Count - 1) / KeyspaceLimits.MaxPartitions) + 1)
+                .Select(neighbours => neighbours[0]),
+        ];
         await run.RetryAsync(() => catalog.CreateHiddenAsync(target, kept, run.Stopping));
 
         // Only a view in which this job runs proves that the keyspace is not that of a later job.
         var snapshot = meta.Current!;
-        return snapshot.RunningJob?.Job.Id == run.Job.Id && snapshot.FindKeyspace(target.Name) is { State: KeyspaceState.Restoring } map
+        return
+            snapshot.RunningJob?.Job.Id == run.Job.Id
+            && snapshot.FindKeyspace(target.Name) is { State: KeyspaceState.Restoring } map
             ? map
-            : throw BackupFailures.Of(ErrorCode.BackupConflict, $"keyspace '{target.Name}' was created or deleted meanwhile, or the job has ended");
+            : throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"keyspace '{target.Name}' was created or deleted meanwhile, or the job has ended"
+            );
     }
 
     private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
@@ -116,7 +176,11 @@ internal sealed class RestoreSteps(
         if (SystemKeyspaces.HasSagas(map.Keyspace.Name))
         {
             var sagas = new RestoredSagas(at, context.Clock.Now());
-            foreach (var block in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas).SelectMany(pair => pair.Saved.ReadBlocks()))
+            foreach (
+                var block in plan
+                    .Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas)
+                    .SelectMany(pair => pair.Saved.ReadBlocks())
+            )
             {
                 sagas.NoteDefinitions(block);
                 await run.ContinueAsync();

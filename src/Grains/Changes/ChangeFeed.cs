@@ -9,14 +9,24 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Grains.Changes;
 
 /// <summary>Opens change feeds on this node.</summary>
-internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCalls calls, HybridLogicalClock clock, TimeProvider time) : IChangeFeed
+internal sealed class ChangeFeed(
+    MetaCache meta,
+    MetaRequests requests,
+    RangeCalls calls,
+    HybridLogicalClock clock,
+    TimeProvider time
+) : IChangeFeed
 {
     private int _open;
 
     /// <summary>The number of open feeds.</summary>
     public int Open => Volatile.Read(ref _open);
 
-    public async ValueTask<ChangeFeedOpening> OpenAsync(ChangeFeedQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<ChangeFeedOpening> OpenAsync(
+        ChangeFeedQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         try
@@ -24,17 +34,29 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
             var from = query.From.GetValueOrDefault().Incarnation;
             if (await FindAsync(query.Keyspace, from, timeout, cancellationToken) is not { } map)
             {
-                return Failed(from != 0
-                    ? Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{query.Keyspace}' was deleted, so this cursor cannot continue")
-                    : Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{query.Keyspace}'"));
+                return Failed(
+                    from != 0
+                        ? Failure.NotApplied(
+                            ErrorCode.CursorCompacted,
+                            $"keyspace '{query.Keyspace}' was deleted, so this cursor cannot continue"
+                        )
+                        : Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{query.Keyspace}'")
+                );
             }
 
             if (map.Keyspace.Family != KeyspaceFamily.Strong)
-                return Failed(Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{query.Keyspace}' is eventual; only strong keyspaces have change feeds"));
+                return Failed(
+                    Failure.NotApplied(
+                        ErrorCode.UnsupportedForFamily,
+                        $"keyspace '{query.Keyspace}' is eventual; only strong keyspaces have change feeds"
+                    )
+                );
             if (TryBegin(query, map, out var begin) is { } failure)
                 return Failed(failure);
             Interlocked.Increment(ref _open);
-            var stream = new ChangeStream(query, begin, map, calls, clock, time, onClosed: () => Interlocked.Decrement(ref _open));
+            var stream = new ChangeStream(query, begin, map, calls, clock, time, onClosed: () =>
+                Interlocked.Decrement(ref _open)
+            );
             try
             {
                 if (await stream.OpenAsync(budget.Left, cancellationToken) is not { } refused)
@@ -55,20 +77,29 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
     }
 
     /// <summary>
-    /// Finds the keyspace. If this node's view lacks it, or has an older keyspace of the same name than the cursor, the view may be outdated: then it is
-    /// refreshed.
+    /// Finds the keyspace. If this node's view lacks it, or has an older keyspace of the same name than the cursor, the
+    /// view may be outdated: then it is refreshed.
     /// </summary>
-    private async Task<KeyspaceMap?> FindAsync(string keyspace, long incarnation, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<KeyspaceMap?> FindAsync(
+        string keyspace,
+        long incarnation,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (meta.Current?.FindActive(keyspace) is { } known && IncarnationOf(known) >= incarnation)
             return known;
         try
         {
-            return (await requests.RefreshAsync(cancellationToken).WaitAsync(timeout, time, cancellationToken)).FindActive(keyspace);
+            return (
+                await requests.RefreshAsync(cancellationToken).WaitAsync(timeout, time, cancellationToken)
+            ).FindActive(keyspace);
         }
         catch (TimeoutException)
         {
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer in time"));
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer in time")
+            );
         }
     }
 
@@ -81,36 +112,62 @@ internal sealed class ChangeFeed(MetaCache meta, MetaRequests requests, RangeCal
         clock.TryReceive(Timestamp.Later(restored, map.Keyspace.FailedOverAt));
         begin = query.From ?? new(clock.Now(), Delivered: 0, incarnation);
         if (begin.Timestamp < restored)
-            return Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{query.Keyspace}' was restored from a backup after this position, so read the keyspace again");
+            return Failure.NotApplied(
+                ErrorCode.CursorCompacted,
+                $"keyspace '{query.Keyspace}' was restored from a backup after this position, "
+                    + "so read the keyspace again"
+            );
         if (WhyNotContinue(map, begin) is { } gone)
             return gone;
         if (!clock.TryReceive(begin.Timestamp))
-            return Failure.NotApplied(ErrorCode.InvalidRequest, $"{begin.Timestamp} is in the future; start at a cursor that a feed returned, or at the present");
+            return Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"{begin.Timestamp} is in the future; start at a cursor that a feed returned, or at the present"
+            );
         begin = begin with { Incarnation = incarnation };
         return null;
     }
 
     /// <summary>
-    /// Identifies a keyspace among those that had the same name. Its first range works as an id: range ids are never used again, and a split leaves the lower
-    /// part its id. After a forced failover the timestamp of that is the id, because the old home went on giving out positions.
+    /// Identifies a keyspace among those that had the same name. Its first range works as an id: range ids are never
+    /// used again, and a split leaves the lower part its id. After a forced failover the timestamp of that is the id,
+    /// because the old home went on giving out positions.
     /// </summary>
-    public static long IncarnationOf(KeyspaceMap map) => map.Failovers is [.., var last] ? (long)last.SwitchedAt.Value : map.Ranges[0].Id.Value;
+    public static long IncarnationOf(KeyspaceMap map) =>
+        map.Failovers is [.., var last] ? (long)last.SwitchedAt.Value : map.Ranges[0].Id.Value;
 
-    /// <summary>Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost writes. Null if it can.</summary>
+    /// <summary>
+    /// Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost
+    /// writes. Null if it can.
+    /// </summary>
     public static Failure? WhyNotContinue(KeyspaceMap map, FeedPosition position)
     {
         if (position.Incarnation == IncarnationOf(map))
             return null;
-        var later = map.Failovers.Where(failover => position.Incarnation == 0 ? position.Timestamp <= failover.SwitchedAt : position.Incarnation < (long)failover.SwitchedAt.Value).ToList();
+        var later = map
+            .Failovers.Where(failover =>
+                position.Incarnation == 0
+                    ? position.Timestamp <= failover.SwitchedAt
+                    : position.Incarnation < (long)failover.SwitchedAt.Value
+            )
+            .ToList();
         if (position.Incarnation != 0 && (later.Count == 0 || position.Timestamp < map.Keyspace.CreatedAt))
             return OtherKeyspace(map.Keyspace.Name);
         return later.Find(failover => position.Timestamp > failover.UpTo) is { } lost
-            ? Failure.NotApplied(ErrorCode.CursorCompacted, $"a forced failover took the writes after {lost.UpTo} from keyspace '{map.Keyspace.Name}', so read the keyspace again")
+            ? Failure.NotApplied(
+                ErrorCode.CursorCompacted,
+                $"a forced failover took the writes after {lost.UpTo} from keyspace '{map.Keyspace.Name}', "
+                    + "so read the keyspace again"
+            )
             : null;
     }
 
     private static Failure OtherKeyspace(string keyspace) =>
-        Failure.NotApplied(ErrorCode.CursorCompacted, $"keyspace '{keyspace}' was deleted and created again: this cursor cannot continue, so read the keyspace again");
+        Failure.NotApplied(
+            ErrorCode.CursorCompacted,
+            $"keyspace '{keyspace}' was deleted and created again: "
+                + "this cursor cannot continue, so read the keyspace again"
+        );
 
     private static ChangeFeedOpening Failed(Failure failure) => new(failure, null);
 }

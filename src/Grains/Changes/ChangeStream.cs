@@ -12,8 +12,9 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Changes;
 
 /// <summary>
-/// One open feed. A <see cref="RangeReading"/> follows each of the feed's ranges, and a merger puts their changes into one order. If the keyspace's ranges
-/// change, all readings start again after the last delivered change, and changes that were read but not delivered are read again.
+/// One open feed. A <see cref="RangeReading"/> follows each of the feed's ranges, and a merger puts their changes into
+/// one order. If the keyspace's ranges change, all readings start again after the last delivered change, and changes
+/// that were read but not delivered are read again.
 /// <para>The stream does not survive its node. The reader continues on another node from its last position.</para>
 /// </summary>
 internal sealed class ChangeStream : IChangeStream
@@ -24,8 +25,8 @@ internal sealed class ChangeStream : IChangeStream
     private const int MaxBatchBytes = 1024 * 1024;
 
     /// <summary>
-    /// While more bytes than this wait for the reader, ranges with waiting changes are not asked for more. Each range may exceed the bound by one answer, which
-    /// is limited to the range's share.
+    /// While more bytes than this wait for the reader, ranges with waiting changes are not asked for more. Each range
+    /// may exceed the bound by one answer, which is limited to the range's share.
     /// </summary>
     public const int MaxWaitingBytes = 4 * 1024 * 1024;
 
@@ -48,7 +49,15 @@ internal sealed class ChangeStream : IChangeStream
     private Failure? _end;
     private bool _closed;
 
-    public ChangeStream(ChangeFeedQuery query, FeedPosition from, KeyspaceMap map, RangeCalls calls, HybridLogicalClock clock, TimeProvider time, Action onClosed)
+    public ChangeStream(
+        ChangeFeedQuery query,
+        FeedPosition from,
+        KeyspaceMap map,
+        RangeCalls calls,
+        HybridLogicalClock clock,
+        TimeProvider time,
+        Action onClosed
+    )
     {
         _query = query;
         _calls = calls;
@@ -73,11 +82,14 @@ internal sealed class ChangeStream : IChangeStream
     public async Task<Failure?> OpenAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var generation = _generation;
-        var answers = await Task.WhenAll(generation.Readings.Select(reading => reading.AskAsync(timeout, wait: TimeSpan.Zero, cancellationToken)));
+        var answers = await Task.WhenAll(
+            generation.Readings.Select(reading => reading.AskAsync(timeout, wait: TimeSpan.Zero, cancellationToken))
+        );
         if (Array.Find(answers, failure => failure is not null) is { } refused)
         {
             lock (_lock)
-                return _generation != generation && _end is null ? null : refused; // a range was split: the readings of the new ranges have begun
+                // A range was split: the readings of the new ranges have begun.
+                return _generation != generation && _end is null ? null : refused;
         }
 
         generation.Start(before: Task.CompletedTask);
@@ -167,7 +179,9 @@ internal sealed class ChangeStream : IChangeStream
         NotifyReader();
     }
 
-    /// <summary>Takes the next complete changes, or the end of the feed; null if there are none yet. The caller holds the lock.</summary>
+    /// <summary>
+    /// Takes the next complete changes, or the end of the feed; null if there are none yet. The caller holds the lock.
+    /// </summary>
     private ChangeBatch? TryTake()
     {
         if (_end is not null)
@@ -177,19 +191,25 @@ internal sealed class ChangeStream : IChangeStream
             return null;
         _generation.MakeRoom();
         var partitioning = _generation.Map.Keyspace.Partitioning;
-        return new(taken.ConvertAll(next => ToFeed(next.Position, next.Change, partitioning)), _generation.Merger.Position, null);
+        return new(
+            taken.ConvertAll(next => ToFeed(next.Position, next.Change, partitioning)),
+            _generation.Merger.Position,
+            null
+        );
     }
 
-    private static FeedChange ToFeed(FeedPosition position, RangeChange change, KeyspacePartitioning partitioning) => new(
-        position,
-        RoutingKey.ToUserKey(partitioning, change.Key),
-        change.Version,
-        change.Deleted,
-        change.Previous,
-        change.ExpiresAt,
-        change.ContentType,
-        change.Value,
-        change.Transaction);
+    private static FeedChange ToFeed(FeedPosition position, RangeChange change, KeyspacePartitioning partitioning) =>
+        new(
+            position,
+            RoutingKey.ToUserKey(partitioning, change.Key),
+            change.Version,
+            change.Deleted,
+            change.Previous,
+            change.ExpiresAt,
+            change.ContentType,
+            change.Value,
+            change.Transaction
+        );
 
     /// <summary>Waits briefly until every range is complete up to the present, or there are changes.</summary>
     private async Task ResolveUpToNowAsync(CancellationToken cancellationToken)
@@ -234,22 +254,45 @@ internal sealed class ChangeStream : IChangeStream
         var (start, stop) = isHashed ? ([], null) : (_query.Prefix.ToArray(), end?.ToArray());
         var ranges = map.Ranges.Where(range => Overlaps(range, start, stop)).ToList();
         var share = Math.Clamp(MaxWaitingBytes / ranges.Count, MinAnswerBytes, ChangeLimits.MaxBytesPerAnswer);
-        var generation = new StreamGeneration(this, _lock, map, new ChangeMerger(from, ranges.Count), _id, _closing.Token) { Readings = [] };
+        var generation = new StreamGeneration(
+            this,
+            _lock,
+            map,
+            new ChangeMerger(from, ranges.Count),
+            _id,
+            _closing.Token
+        )
+        {
+            Readings = [],
+        };
         generation.Readings =
         [
-            .. ranges.Select((range, index) => new RangeReading(
-                generation,
-                index,
-                range,
-                new RangeChanges { After = default, Generation = range.Generation, Start = start, End = stop, Filter = filter, MaxBytes = share },
-                _calls,
-                _time)),
+            .. ranges.Select(
+                (range, index) =>
+                    new RangeReading(
+                        generation,
+                        index,
+                        range,
+                        new RangeChanges
+                        {
+                            After = default,
+                            Generation = range.Generation,
+                            Start = start,
+                            End = stop,
+                            Filter = filter,
+                            MaxBytes = share,
+                        },
+                        _calls,
+                        _time
+                    )
+            ),
         ];
         return generation;
     }
 
     private static bool Overlaps(RangeDescriptor range, byte[] start, byte[]? end) =>
-        (range.End is null || range.End.AsSpan().SequenceCompareTo(start) > 0) && (end is null || range.Start.AsSpan().SequenceCompareTo(end) < 0);
+        (range.End is null || range.End.AsSpan().SequenceCompareTo(start) > 0)
+        && (end is null || range.Start.AsSpan().SequenceCompareTo(end) < 0);
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -8,12 +8,22 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Changes;
 
 /// <summary>
-/// Follows one range for a feed: repeatedly asks the range's current leader for the next changes. It pauses while the feed's reader is slow. If the feed needs
-/// to know how far the range is complete, the waiting call is cancelled and sent again with that question.
+/// Follows one range for a feed: repeatedly asks the range's current leader for the next changes. It pauses while the
+/// feed's reader is slow. If the feed needs to know how far the range is complete, the waiting call is cancelled and
+/// sent again with that question.
 /// </summary>
-internal sealed class RangeReading(StreamGeneration owner, int index, RangeDescriptor range, RangeChanges template, RangeCalls calls, TimeProvider time)
+internal sealed class RangeReading(
+    StreamGeneration owner,
+    int index,
+    RangeDescriptor range,
+    RangeChanges template,
+    RangeCalls calls,
+    TimeProvider time
+)
 {
-    /// <summary>Time for the answer and for a change of leader, in addition to the time that the leader waits for changes.</summary>
+    /// <summary>
+    /// Time for the answer and for a change of leader, in addition to the time that the leader waits for changes.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
@@ -31,20 +41,45 @@ internal sealed class RangeReading(StreamGeneration owner, int index, RangeDescr
             snapshot =>
             {
                 if (snapshot.FindActive(range.Keyspace) is not { } map)
-                    return new(RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{range.Keyspace}'")));
-                if (snapshot.FindRange(range.Id) is { } known && HasSameBounds(known) && map.Keyspace.FailedOverAt == owner.Map.Keyspace.FailedOverAt)
-                    return calls.Leader(range.Id).ChangesAsync(request with { Generation = known.Generation, Wait = WaitOf(budget, wait) }, cancellationToken);
+                    return new(
+                        RangeChangesResult.Failed(
+                            Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{range.Keyspace}'")
+                        )
+                    );
+                if (
+                    snapshot.FindRange(range.Id) is { } known
+                    && HasSameBounds(known)
+                    && map.Keyspace.FailedOverAt == owner.Map.Keyspace.FailedOverAt
+                )
+                    return calls
+                        .Leader(range.Id)
+                        .ChangesAsync(
+                            request with
+                            {
+                                Generation = known.Generation,
+                                Wait = WaitOf(budget, wait),
+                            },
+                            cancellationToken
+                        );
                 moved = map;
-                return new(RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.Internal, "the keyspace's ranges have changed")));
+                return new(
+                    RangeChangesResult.Failed(
+                        Failure.NotApplied(ErrorCode.Internal, "the keyspace's ranges have changed")
+                    )
+                );
             },
             isWrite: false,
             waitsForLeader: true,
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
         if (moved is not null)
         {
             owner.Replace(moved);
-            return Failure.NotApplied(ErrorCode.Unavailable, $"the ranges of keyspace '{range.Keyspace}' have changed; try again");
+            return Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"the ranges of keyspace '{range.Keyspace}' have changed; try again"
+            );
         }
 
         if (answer.Failure is null)
@@ -81,13 +116,17 @@ internal sealed class RangeReading(StreamGeneration owner, int index, RangeDescr
             }
             catch (Exception exception)
             {
-                owner.End(Failure.NotApplied(ErrorCode.Internal, $"range {range.Id} cannot be read: {exception.Message}"));
+                owner.End(
+                    Failure.NotApplied(ErrorCode.Internal, $"range {range.Id} cannot be read: {exception.Message}")
+                );
                 return;
             }
         }
     }
 
-    /// <summary>Cancels the waiting call, so that the next one asks the current question. The caller holds the feed's lock.</summary>
+    /// <summary>
+    /// Cancels the waiting call, so that the next one asks the current question. The caller holds the feed's lock.
+    /// </summary>
     public void CancelWaitingCall() => _ = _waiting?.CancelAsync();
 
     private async Task<Failure?> AskAndWaitAsync(CancellationToken closing)
@@ -108,13 +147,21 @@ internal sealed class RangeReading(StreamGeneration owner, int index, RangeDescr
     private static TimeSpan WaitOf(TimeBudget budget, TimeSpan wait)
     {
         var left = budget.Left - Patience;
-        return left < TimeSpan.Zero ? TimeSpan.Zero : left < wait ? left : wait;
+        return left < TimeSpan.Zero ? TimeSpan.Zero
+            : left < wait ? left
+            : wait;
     }
 
     /// <summary>Failures that neither another leader nor another attempt can repair.</summary>
     private static bool IsFinal(Failure failure) =>
-        failure.Code is ErrorCode.CursorCompacted or ErrorCode.KeyspaceNotFound or ErrorCode.Corruption or ErrorCode.Internal;
+        failure.Code
+            is ErrorCode.CursorCompacted
+                or ErrorCode.KeyspaceNotFound
+                or ErrorCode.Corruption
+                or ErrorCode.Internal;
 
     private bool HasSameBounds(RangeDescriptor known) =>
-        known.Start.AsSpan().SequenceEqual(range.Start) && (known.End is null) == (range.End is null) && known.End.AsSpan().SequenceEqual(range.End);
+        known.Start.AsSpan().SequenceEqual(range.Start)
+        && (known.End is null) == (range.End is null)
+        && known.End.AsSpan().SequenceEqual(range.End);
 }

@@ -7,8 +7,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Grains.Changes;
 
 /// <summary>
-/// The readings of a feed and what they have read, for as long as the keyspace's ranges stay the same. The feed's lock guards all of it; no call is sent while
-/// the lock is held.
+/// The readings of a feed and what they have read, for as long as the keyspace's ranges stay the same. The feed's lock
+/// guards all of it; no call is sent while the lock is held.
 /// </summary>
 internal sealed class StreamGeneration
 {
@@ -19,7 +19,14 @@ internal sealed class StreamGeneration
     private TaskCompletionSource _room = NewSignal();
     private Timestamp _wanted;
 
-    public StreamGeneration(ChangeStream stream, Lock streamLock, KeyspaceMap map, ChangeMerger merger, Guid feed, CancellationToken closing)
+    public StreamGeneration(
+        ChangeStream stream,
+        Lock streamLock,
+        KeyspaceMap map,
+        ChangeMerger merger,
+        Guid feed,
+        CancellationToken closing
+    )
     {
         _stream = stream;
         _lock = streamLock;
@@ -42,7 +49,10 @@ internal sealed class StreamGeneration
     /// <summary>Begins to follow the ranges. Called once.</summary>
     /// <param name="before">The end of the previous generation.</param>
     public void Start(Task before) =>
-        Ended = Task.WhenAll([before, .. Readings.Select(reading => Task.Run(() => reading.RunAsync(_closing.Token), CancellationToken.None))]);
+        Ended = Task.WhenAll([
+            before,
+            .. Readings.Select(reading => Task.Run(() => reading.RunAsync(_closing.Token), CancellationToken.None)),
+        ]);
 
     public Task StopAsync() => _closing.CancelAsync();
 
@@ -73,7 +83,9 @@ internal sealed class StreamGeneration
         _stream.NotifyReader();
     }
 
-    /// <summary>Asks every range to confirm soon that it is complete up to a timestamp. The caller holds the lock.</summary>
+    /// <summary>
+    /// Asks every range to confirm soon that it is complete up to a timestamp. The caller holds the lock.
+    /// </summary>
     public void RequestResolved(Timestamp resolved)
     {
         if (resolved <= _wanted)
@@ -104,8 +116,8 @@ internal sealed class StreamGeneration
     }
 
     /// <summary>
-    /// Waits while too many bytes have been read and not delivered. A range without waiting changes may always be asked: otherwise the others' changes would
-    /// never be complete.
+    /// Waits while too many bytes have been read and not delivered. A range without waiting changes may always be
+    /// asked: otherwise the others' changes would never be complete.
     /// </summary>
     public async Task WaitForRoomAsync(int index, CancellationToken cancellationToken)
     {

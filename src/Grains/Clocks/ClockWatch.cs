@@ -11,9 +11,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Clocks;
 
 /// <summary>
-/// Reads the clocks of all other nodes every second, and applies the result of <see cref="ClockAgreement"/>. The node's timestamps follow the time on which
-/// most nodes agree. A node whose wall clock is off is not ready, and leads only ranges that no other node can lead. A starting node serves after its first
-/// comparison.
+/// Reads the clocks of all other nodes every second, and applies the result of <see cref="ClockAgreement"/>. The node's
+/// timestamps follow the time on which most nodes agree. A node whose wall clock is off is not ready, and leads only
+/// ranges that no other node can lead. A starting node serves after its first comparison.
 /// </summary>
 internal sealed class ClockWatch(
     NodeOptions node,
@@ -24,22 +24,25 @@ internal sealed class ClockWatch(
     IGrainFactory grains,
     TimeProvider clocks,
     DatabaseTime time,
-    ILogger<ClockWatch> logger) : BackgroundLoop
+    ILogger<ClockWatch> logger
+) : BackgroundLoop
 {
     /// <summary>How often clocks are compared.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan IntervalAtStart = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How often the node checks whether its own wall clock jumped. A jump starts a comparison at once.</summary>
+    /// <summary>
+    /// How often the node checks whether its own wall clock jumped. A jump starts a comparison at once.
+    /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a round waits for answers. Later answers count in the next round.</summary>
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the start of the node waits for the first comparison. If too few other nodes are up by then, the node starts all the same, and serves once they
-    /// are.
+    /// How long the start of the node waits for the first comparison. If too few other nodes are up by then, the node
+    /// starts all the same, and serves once they are.
     /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
 
@@ -60,9 +63,10 @@ internal sealed class ClockWatch(
     public ClockVerdict Verdict => _verdict;
 
     /// <summary>Why a clock keeps this node from serving; null if none does.</summary>
-    public string? WhyNotReady => !time.IsSettled
-        ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
-        : _verdict.FindOff(node.Name) is { } off ? $"{Describe(off)}; correct the clock, and the node serves again" : null;
+    public string? WhyNotReady =>
+        !time.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
+        : _verdict.FindOff(node.Name) is { } off ? $"{Describe(off)}; correct the clock, and the node serves again"
+        : null;
 
     /// <summary>Completes when <see cref="WhyNotReady"/> becomes null for the first time.</summary>
     public Task FirstRight => _firstRight.Task;
@@ -79,7 +83,9 @@ internal sealed class ClockWatch(
     public TimeSpan? LeastRoundTripTo(string other) => _roundTrips.TryGetValue(other, out var least) ? least : null;
 
     protected override async Task StartedAsync(CancellationToken cancellationToken) =>
-        await _compared.Task.WaitAsync(StartPatience, clocks, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _compared
+            .Task.WaitAsync(StartPatience, clocks, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -97,9 +103,13 @@ internal sealed class ClockWatch(
             if (time.IsSettled)
                 Save();
             looks.Period = time.IsSettled ? LookInterval : IntervalAtStart;
-            do
-                await looks.WaitForNextTickAsync(stopping);
-            while (time.IsSettled && clocks.GetElapsedTime(began) < Interval - (LookInterval / 2) && !_agreement.AreTimestampsApart && !HasJumped());
+            do await looks.WaitForNextTickAsync(stopping);
+            while (
+                time.IsSettled
+                && clocks.GetElapsedTime(began) < Interval - (LookInterval / 2)
+                && !_agreement.AreTimestampsApart
+                && !HasJumped()
+            );
         }
     }
 
@@ -107,11 +117,18 @@ internal sealed class ClockWatch(
     {
         string[] others = [.. live.Names().Where(name => name != node.Name)];
         var (asked, wall) = (clocks.GetTimestamp(), clocks.GetUtcNow());
-        await Task.WhenAll(others.Select(other => AskAsync(other, others))).WaitAsync(AnswerPatience, clocks, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(others.Select(other => AskAsync(other, others)))
+            .WaitAsync(AnswerPatience, clocks, stopping)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stopping.ThrowIfCancellationRequested();
 
-        // If this clock was set meanwhile, the others may have been too, after they answered. The jump brings the next round forward.
-        if (time.IsSettled && (clocks.GetUtcNow() - wall - clocks.GetElapsedTime(asked)).Duration() > HybridLogicalClock.DefaultMaxOffset)
+        // If this clock was set meanwhile, the others may have been too, after they answered. The jump brings the next
+        // round forward.
+        if (
+            time.IsSettled
+            && (clocks.GetUtcNow() - wall - clocks.GetElapsedTime(asked)).Duration()
+                > HybridLogicalClock.DefaultMaxOffset
+        )
             return;
         ApplyAnswers(others);
     }
@@ -135,8 +152,8 @@ internal sealed class ClockWatch(
             return; // silence
         }
 
-        // A starting node waits for no more answers than it needs. Later all answers of a round count together: if an operator sets all clocks, they
-        // are not read at the same moment.
+        // A starting node waits for no more answers than it needs. Later all answers of a round count together: if an
+        // operator sets all clocks, they are not read at the same moment.
         if (!time.IsSettled)
             ApplyAnswers(others);
     }
@@ -160,8 +177,8 @@ internal sealed class ClockWatch(
     }
 
     /// <summary>
-    /// A starting node must not trust its own clock alone. It waits for a majority of the nodes that hold the meta range; without them it could not serve
-    /// anyway.
+    /// A starting node must not trust its own clock alone. It waits for a majority of the nodes that hold the meta
+    /// range; without them it could not serve anyway.
     /// </summary>
     private bool HasMetaMajority()
     {
@@ -173,7 +190,14 @@ internal sealed class ClockWatch(
     /// <summary>A region that is cut off has only its own clocks.</summary>
     private bool HasRegionMajority()
     {
-        _region ??= [.. catalog.TryParse(catalog.TryRead())?.Snapshot.Members.Where(member => member.Region == node.Region).Select(member => member.Name) ?? []];
+        _region ??=
+        [
+            .. catalog
+                .TryParse(catalog.TryRead())
+                ?.Snapshot.Members.Where(member => member.Region == node.Region)
+                .Select(member => member.Name)
+                ?? [],
+        ];
         return _region.Count(name => name == node.Name || _answered.Contains(name)) * 2 > _region.Length;
     }
 
@@ -187,7 +211,11 @@ internal sealed class ClockWatch(
     private void Save()
     {
         // After the clocks were set ahead, the last file no longer bounds the timestamps.
-        if (_savedAt is var (last, timestamps) && clocks.GetElapsedTime(last) < ClockFile.Interval && time.GetUtcNow() - timestamps < ClockFile.Interval)
+        if (
+            _savedAt is var (last, timestamps)
+            && clocks.GetElapsedTime(last) < ClockFile.Interval
+            && time.GetUtcNow() - timestamps < ClockFile.Interval
+        )
             return;
         _savedAt = (clocks.GetTimestamp(), time.GetUtcNow());
         try
@@ -205,7 +233,9 @@ internal sealed class ClockWatch(
         if (_verdict.LacksAnswers)
             return; // neither an alarm nor its end
         var lead = time.Lead > HybridLogicalClock.DefaultMaxOffset;
-        var state = $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null}/{lead}/{_verdict.Offsets.Count > 1}";
+        var state =
+            $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null}/"
+            + $"{lead}/{_verdict.Offsets.Count > 1}";
         if (state == _state)
             return;
         _state = state;
@@ -227,12 +257,17 @@ internal sealed class ClockWatch(
         var range = verdict.Offsets.Max(offset => offset.Ahead) - verdict.Offsets.Min(offset => offset.Ahead);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"the wall clocks of {string.Join(", ", verdict.Offsets.Select(offset => offset.Node))} differ by {range.TotalSeconds:0.000} s, and no majority of them agrees");
+            $"the wall clocks of {string.Join(", ", verdict.Offsets.Select(offset => offset.Node))} differ "
+                + $"by {range.TotalSeconds:0.000} s, and no majority of them agrees"
+        );
     }
 
-    private static string Describe(ClockOffset off) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"the wall clock of {off.Node} is {off.Ahead.Duration().TotalSeconds:0.000} s {(off.Ahead > TimeSpan.Zero ? "ahead of" : "behind")} those of most nodes");
+    private static string Describe(ClockOffset off) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"the wall clock of {off.Node} is {off.Ahead.Duration().TotalSeconds:0.000} s "
+                + $"{(off.Ahead > TimeSpan.Zero ? "ahead of" : "behind")} those of most nodes"
+        );
 }
 
 /// <summary>Log messages about clocks: event ids 2400–2499.</summary>
@@ -244,7 +279,12 @@ internal static partial class ClockLog
     [LoggerMessage(2401, LogLevel.Information, "the wall clocks of {Nodes} nodes agree")]
     public static partial void Right(ILogger logger, int nodes);
 
-    [LoggerMessage(2402, LogLevel.Warning, "timestamps are {Seconds:0.0} s ahead, because the nodes' wall clocks were set back; they advance more slowly until the clocks have caught up")]
+    [LoggerMessage(
+        2402,
+        LogLevel.Warning,
+        "timestamps are {Seconds:0.0} s ahead, because the nodes' wall clocks were set back; "
+            + "they advance more slowly until the clocks have caught up"
+    )]
     public static partial void Ahead(ILogger logger, double seconds);
 
     [LoggerMessage(2403, LogLevel.Warning, "clock.json cannot be written: {Reason}")]

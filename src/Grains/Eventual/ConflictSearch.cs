@@ -11,12 +11,21 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Lists ended conflicts of a keyspace from all replicas, newest first. The write that stands names a conflict. Several replicas may have it, perhaps with different losers;
-/// it is listed once, with all of them. Every node gives a page. What follows the end of a node's page is left to the next page, since that node may have something in between.
+/// Lists ended conflicts of a keyspace from all replicas, newest first. The write that stands names a conflict. Several
+/// replicas may have it, perhaps with different losers; it is listed once, with all of them. Every node gives a page.
+/// What follows the end of a node's page is left to the next page, since that node may have something in between.
 /// </summary>
 internal sealed class ConflictSearch(
-    NodeOptions node, EventualPartitions partitions, EventualHost host, EventualAnswers answers, EventualTransport transport, IGrainFactory grains,
-    LiveNodes live, SilentNodes silent, TimeProvider time)
+    NodeOptions node,
+    EventualPartitions partitions,
+    EventualHost host,
+    EventualAnswers answers,
+    EventualTransport transport,
+    IGrainFactory grains,
+    LiveNodes live,
+    SilentNodes silent,
+    TimeProvider time
+)
 {
     /// <summary>Bytes of one node's answer.</summary>
     private const int MaxAnswerBytes = 4 << 20;
@@ -25,15 +34,28 @@ internal sealed class ConflictSearch(
     private const int MaxLimit = 1000;
 
     /// <summary>A page from all nodes.</summary>
-    public async Task<ConflictPage> RunAsync(KeyspaceMap keyspace, ConflictPosition? after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<ConflictPage> RunAsync(
+        KeyspaceMap keyspace,
+        ConflictPosition? after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         limit = Math.Clamp(limit, 1, MaxLimit);
         var query = new ConflictQuery(keyspace.Keyspace.Name, after, limit + 1, MaxAnswerBytes);
         var nodes = keyspace.Ranges.SelectMany(range => range.Nodes).Distinct().ToList();
-        var replies = await Task.WhenAll(nodes.Select(name => AskAsync(name, query, timeout, cancellationToken)).ToList());
-        var open = replies.Where(reply => reply is { IsLast: false, Conflicts.Length: > 0 }).Select(reply => PositionOf(reply!.Conflicts[^1])).ToList();
+        var replies = await Task.WhenAll(
+            nodes.Select(name => AskAsync(name, query, timeout, cancellationToken)).ToList()
+        );
+        var open = replies
+            .Where(reply => reply is { IsLast: false, Conflicts.Length: > 0 })
+            .Select(reply => PositionOf(reply!.Conflicts[^1]))
+            .ToList();
         var found = Distinct(replies.SelectMany(reply => reply?.Conflicts ?? []))
-            .TakeWhile(record => open.TrueForAll(end => PositionComparer.Instance.Compare(PositionOf(record), end) >= 0))
+            .TakeWhile(record =>
+                open.TrueForAll(end => PositionComparer.Instance.Compare(PositionOf(record), end) >= 0)
+            )
             .ToList();
         var isLast = found.Count <= limit && open.Count == 0;
         List<ConflictRecord> page = [.. found.Take(limit)];
@@ -54,8 +76,15 @@ internal sealed class ConflictSearch(
         {
             var id = partition.Range.Id;
             if ((host.FindOpen(id) ?? await host.FindAsync(id, partition.On(node.Name)!.Id)) is { } replica)
-                all.AddRange(replica.GetConflicts(Lsn.Zero, int.MaxValue).Select(conflict => conflict.Record)
-                    .Where(record => query.After is not { } after || PositionComparer.Instance.Compare(PositionOf(record), after) < 0));
+                all.AddRange(
+                    replica
+                        .GetConflicts(Lsn.Zero, int.MaxValue)
+                        .Select(conflict => conflict.Record)
+                        .Where(record =>
+                            query.After is not { } after
+                            || PositionComparer.Instance.Compare(PositionOf(record), after) < 0
+                        )
+                );
             else
                 isWhole = false;
         }
@@ -75,22 +104,48 @@ internal sealed class ConflictSearch(
     }
 
     /// <summary>Lets the replicas of a key forget the conflicts that a write ended.</summary>
-    public async Task<ConflictDismissal> DismissAsync(EventualPartition partition, ReadOnlyMemory<byte> key, Dot winner, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<ConflictDismissal> DismissAsync(
+        EventualPartition partition,
+        ReadOnlyMemory<byte> key,
+        Dot winner,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var nodes = partition.Range.Nodes.ToList();
-        var replies = await Task.WhenAll(nodes.Select(name => DismissAsync(partition.Range.Id, name, key, winner, timeout, cancellationToken)).ToList());
+        var replies = await Task.WhenAll(
+            nodes
+                .Select(name => DismissAsync(partition.Range.Id, name, key, winner, timeout, cancellationToken))
+                .ToList()
+        );
         return Array.TrueForAll(replies, reply => reply is null)
-            ? ConflictDismissal.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, "no replica of the key answered in time"))
-            : new() { Found = replies.Contains(true), Missing = [.. nodes.Where((_, index) => replies[index] is null)] };
+            ? ConflictDismissal.Failed(
+                Failure.Unknown(ErrorCode.OutcomeUnknown, "no replica of the key answered in time")
+            )
+            : new()
+            {
+                Found = replies.Contains(true),
+                Missing = [.. nodes.Where((_, index) => replies[index] is null)],
+            };
     }
 
-    private async Task<bool?> DismissAsync(RangeId partition, string name, ReadOnlyMemory<byte> key, Dot winner, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<bool?> DismissAsync(
+        RangeId partition,
+        string name,
+        ReadOnlyMemory<byte> key,
+        Dot winner,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (live.Find(name) is null || timeout <= TimeSpan.Zero)
             return null;
         try
         {
-            var running = name == node.Name ? answers.DismissAsync(partition, key, winner) : transport.On(partition, name).DismissAsync(key, winner);
+            var running =
+                name == node.Name
+                    ? answers.DismissAsync(partition, key, winner)
+                    : transport.On(partition, name).DismissAsync(key, winner);
             return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
@@ -99,13 +154,19 @@ internal sealed class ConflictSearch(
         }
     }
 
-    private async Task<NodeConflicts?> AskAsync(string name, ConflictQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<NodeConflicts?> AskAsync(
+        string name,
+        ConflictQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (live.Find(name) is null || timeout <= TimeSpan.Zero)
             return null;
         try
         {
-            var running = name == node.Name ? FindHereAsync(query) : grains.GetGrain<INodeGrain>(name).GetConflictsAsync(query);
+            var running =
+                name == node.Name ? FindHereAsync(query) : grains.GetGrain<INodeGrain>(name).GetConflictsAsync(query);
             return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
@@ -117,13 +178,21 @@ internal sealed class ConflictSearch(
     private static ConflictPosition PositionOf(ConflictRecord record) => new(record.At, record.Winner);
 
     /// <summary>Newest first, records of one conflict as one: a write has one name, and one key.</summary>
-    private static IEnumerable<ConflictRecord> Distinct(IEnumerable<ConflictRecord> records) => records
-        .GroupBy(PositionOf)
-        .OrderByDescending(same => same.Key, PositionComparer.Instance)
-        .Select(same => same.First() with
-        {
-            Losers = [.. same.SelectMany(record => record.Losers).DistinctBy(loser => (loser.Dot, Convert.ToHexString(loser.Field.Span))).OrderBy(loser => loser.Dot)],
-        });
+    private static IEnumerable<ConflictRecord> Distinct(IEnumerable<ConflictRecord> records) =>
+        records
+            .GroupBy(PositionOf)
+            .OrderByDescending(same => same.Key, PositionComparer.Instance)
+            .Select(same =>
+                same.First() with
+                {
+                    Losers =
+                    [
+                        .. same.SelectMany(record => record.Losers)
+                            .DistinctBy(loser => (loser.Dot, Convert.ToHexString(loser.Field.Span)))
+                            .OrderBy(loser => loser.Dot),
+                    ],
+                }
+            );
 
     private sealed class PositionComparer : IComparer<ConflictPosition>
     {

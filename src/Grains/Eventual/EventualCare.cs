@@ -12,8 +12,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Brings this node's eventual replicas to agree with the others. Compares them soon after a node appeared or somebody asked, and from time to time when they changed; lets
-/// replicas forget deleted keys; replaces lost replicas (<see cref="EventualReplacement"/>). A few comparisons at a time, each at a bounded rate.
+/// Brings this node's eventual replicas to agree with the others. Compares them soon after a node appeared or somebody
+/// asked, and from time to time when they changed; lets replicas forget deleted keys; replaces lost replicas
+/// (<see cref="EventualReplacement"/>). A few comparisons at a time, each at a bounded rate.
 /// </summary>
 internal sealed class EventualCare(
     NodeOptions node,
@@ -28,12 +29,16 @@ internal sealed class EventualCare(
     EventualOptions options,
     HybridLogicalClock clock,
     TimeProvider time,
-    ILogger<EventualCare> logger) : BackgroundLoop
+    ILogger<EventualCare> logger
+) : BackgroundLoop
 {
     /// <summary>Comparisons that this node leads at a time.</summary>
     private const int MaxAtOnce = 4;
 
-    /// <summary>The same for partitions in several regions, whose comparisons mostly wait for the network. They have their own count, so that they delay no others.</summary>
+    /// <summary>
+    /// The same for partitions in several regions, whose comparisons mostly wait for the network. They have their own
+    /// count, so that they delay no others.
+    /// </summary>
     private const int MaxFarAtOnce = 32;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
@@ -79,14 +84,17 @@ internal sealed class EventualCare(
                 await replacement.ReplaceLostAsync(stopping);
                 await departure.LeaveAsync(stopping);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 EventualHostLog.RoundFailed(logger, exception);
             }
         }
     }
 
-    /// <summary>A node that was away may have missed writes, and hints for it may be lost: compares the replicas that it shares.</summary>
+    /// <summary>
+    /// A node that was away may have missed writes, and hints for it may be lost: compares the replicas that it shares.
+    /// </summary>
     private void RequestForArrivals()
     {
         if (meta.Current is null)
@@ -100,12 +108,18 @@ internal sealed class EventualCare(
             CareOf(partition.Range.Id).Request();
     }
 
-    /// <summary>Forgets deleted partitions. If this view is too old to know a partition, its grain reference is created again.</summary>
+    /// <summary>
+    /// Forgets deleted partitions. If this view is too old to know a partition, its grain reference is created again.
+    /// </summary>
     private void ForgetGone()
     {
         if (meta.Current is not { } snapshot)
             return;
-        foreach (var partition in _cares.Keys.Where(partition => snapshot.FindRange(partition) is null && host.IdOf(partition) is null))
+        foreach (
+            var partition in _cares.Keys.Where(partition =>
+                snapshot.FindRange(partition) is null && host.IdOf(partition) is null
+            )
+        )
             _cares.TryRemove(partition, out _);
         if (ReferenceEquals(snapshot, _swept))
             return;
@@ -117,11 +131,18 @@ internal sealed class EventualCare(
     {
         foreach (var partition in partitions.Own)
         {
-            if (Volatile.Read(ref RunningLike(partition)) >= (partition.Configuration.Regions is null ? MaxAtOnce : MaxFarAtOnce))
+            if (
+                Volatile.Read(ref RunningLike(partition))
+                >= (partition.Configuration.Regions is null ? MaxAtOnce : MaxFarAtOnce)
+            )
                 continue;
             var care = CareOf(partition.Range.Id);
             if (partition.Range.On(node.Name) is null)
-                care.RequestNewcomer(partition.On(node.Name)!.Id, isIdle: host.FindOpen(partition.Range.Id) is null, time);
+                care.RequestNewcomer(
+                    partition.On(node.Name)!.Id,
+                    isIdle: host.FindOpen(partition.Range.Id) is null,
+                    time
+                );
             if (!care.TryBegin(host.FindOpen(partition.Range.Id), options, time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
@@ -134,7 +155,12 @@ internal sealed class EventualCare(
         try
         {
             var isDone = await CompareAsync(partition, care, stopping);
-            care.End(isDone, isDone || !IsWhole(partition) ? PauseWhileAway : PauseAfterFailure, again: !isDone && IsWhole(partition), time);
+            care.End(
+                isDone,
+                isDone || !IsWhole(partition) ? PauseWhileAway : PauseAfterFailure,
+                again: !isDone && IsWhole(partition),
+                time
+            );
             if (isDone)
                 await ForgetAsync(partition, care, stopping);
         }
@@ -168,7 +194,16 @@ internal sealed class EventualCare(
         var repair = new PartitionRepair(replica, transport, options, time);
         var report = await repair.RunAsync(partition.Compared, stopping);
         instruments.Compared(report);
-        EventualHostLog.Compared(logger, id, report.Differing, report.Fetched, report.Sent, report.TreeBytes, report.StateBytes, report.Problem);
+        EventualHostLog.Compared(
+            logger,
+            id,
+            report.Differing,
+            report.Fetched,
+            report.Sent,
+            report.TreeBytes,
+            report.StateBytes,
+            report.Problem
+        );
         if (!report.IsComplete)
             return false;
         care.Agreed(before.LastLsn);
@@ -178,27 +213,46 @@ internal sealed class EventualCare(
         return true;
     }
 
-    /// <summary>The partition's first replica leads the round, if all nodes are live: otherwise it would fail.</summary>
+    /// <summary>
+    /// The partition's first replica leads the round, if all nodes are live: otherwise it would fail.
+    /// </summary>
     private async Task ForgetAsync(EventualPartition partition, PartitionCare care, CancellationToken stopping)
     {
         var notAfter = clock.Now().Add(-options.TombstoneAge);
-        if (partition.Range.Replicas[0].Node != node.Name || !IsWhole(partition) || HasLeft(partition) || host.FindOpen(partition.Range.Id) is not { } replica
-            || !care.MayRound(options, time) || !replica.HasForgettable(notAfter))
+        if (
+            partition.Range.Replicas[0].Node != node.Name
+            || !IsWhole(partition)
+            || HasLeft(partition)
+            || host.FindOpen(partition.Range.Id) is not { } replica
+            || !care.MayRound(options, time)
+            || !replica.HasForgettable(notAfter)
+        )
             return;
-        IReadOnlyList<string> keepers = partition.Keyspace.Sloppy ? [.. meta.Current!.Members.Select(row => row.Name)] : [];
-        var round = new TombstoneRound(replica, transport, new PartitionRepair(replica, transport, options, time), partition.Configuration, Guid.NewGuid());
+        IReadOnlyList<string> keepers = partition.Keyspace.Sloppy
+            ? [.. meta.Current!.Members.Select(row => row.Name)]
+            : [];
+        var round = new TombstoneRound(
+            replica,
+            transport,
+            new PartitionRepair(replica, transport, options, time),
+            partition.Configuration,
+            Guid.NewGuid()
+        );
         if (await round.RunAsync(notAfter, keepers, stopping) is not { } forgotten)
             return;
         instruments.Forgot(forgotten);
         EventualHostLog.Forgotten(logger, partition.Range.Id, forgotten);
     }
 
-    private ref int RunningLike(EventualPartition partition) => ref partition.Configuration.Regions is null ? ref _running : ref _runningFar;
+    private ref int RunningLike(EventualPartition partition) =>
+        ref partition.Configuration.Regions is null ? ref _running : ref _runningFar;
 
-    private bool IsWhole(EventualPartition partition) => partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
+    private bool IsWhole(EventualPartition partition) =>
+        partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
 
     private bool HasLeft(EventualPartition partition) =>
-        meta.Current is { } snapshot && EventualPartitions.AwaitsHandOver(snapshot, partition.Range, name => live.Find(name) is not null);
+        meta.Current is { } snapshot
+        && EventualPartitions.AwaitsHandOver(snapshot, partition.Range, name => live.Find(name) is not null);
 
     private PartitionCare CareOf(RangeId partition) => _cares.GetOrAdd(partition, _ => new PartitionCare());
 }

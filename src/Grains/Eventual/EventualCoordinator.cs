@@ -9,7 +9,9 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Eventual;
 
-/// <summary>Requests that this node's replicas coordinate, by the newest configuration that this node or the sender knows.</summary>
+/// <summary>
+/// Requests that this node's replicas coordinate, by the newest configuration that this node or the sender knows.
+/// </summary>
 internal sealed class EventualCoordinator(
     NodeOptions node,
     EventualHost host,
@@ -18,7 +20,8 @@ internal sealed class EventualCoordinator(
     MetaCache meta,
     EventualOptions options,
     HybridLogicalClock clock,
-    TimeProvider time)
+    TimeProvider time
+)
 {
     /// <summary>How long to wait for a newer view of the meta range.</summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
@@ -30,19 +33,32 @@ internal sealed class EventualCoordinator(
         var budget = new TimeBudget(time, request.Patience);
         var (replica, found, failure) = await FindAsync(partition, request.Configuration, request.Patience);
         if (failure is not null)
-            return EventualWriteResult.Failed(failure) with { Coordinator = node.Name, Partition = partition, Region = node.Region };
+            return EventualWriteResult.Failed(failure) with
+            {
+                Coordinator = node.Name,
+                Partition = partition,
+                Region = node.Region,
+            };
         var coordination = NewWrite(found!);
         var result = await coordination.RunAsync(request.Write, request.Idempotency, request.Patience);
-        while (result.Failure is { Outcome: Outcome.Unknown } && coordination is { IsOutdated: true, Local: { } local } && await FindAgainAsync(found!, budget) is { } newest)
+        while (
+            result.Failure is { Outcome: Outcome.Unknown }
+            && coordination is { IsOutdated: true, Local: { } local }
+            && await FindAgainAsync(found!, budget) is { } newest
+        )
         {
             found = newest;
             coordination = NewWrite(newest);
             result = await coordination.SpreadAsync(request.Write, local, budget.Left);
         }
 
-        return result with { Region = node.Region };
+        return result with
+        {
+            Region = node.Region,
+        };
 
-        WriteCoordination NewWrite(EventualPartition by) => new(replica!, node.Name, transport, options, time, by.Configuration, request.Level, by.Keyspace.Sloppy);
+        WriteCoordination NewWrite(EventualPartition by) =>
+            new(replica!, node.Name, transport, options, time, by.Configuration, request.Level, by.Keyspace.Sloppy);
     }
 
     public async Task<EventualReadResult> ReadAsync(RangeId partition, CoordinateRead request)
@@ -50,44 +66,82 @@ internal sealed class EventualCoordinator(
         var budget = new TimeBudget(time, request.Patience);
         var (replica, found, failure) = await FindAsync(partition, request.Configuration, request.Patience);
         if (failure is not null)
-            return EventualReadResult.Failed(failure) with { Coordinator = node.Name, Partition = partition, Region = node.Region };
+            return EventualReadResult.Failed(failure) with
+            {
+                Coordinator = node.Name,
+                Partition = partition,
+                Region = node.Region,
+            };
         while (true)
         {
-            var coordination = new ReadCoordination(replica!, node.Name, transport, options, clock, time, found!.Configuration, request.Level);
+            var coordination = new ReadCoordination(
+                replica!,
+                node.Name,
+                transport,
+                options,
+                clock,
+                time,
+                found!.Configuration,
+                request.Level
+            );
             var result = await coordination.RunAsync(request.Key, budget.Left);
             if (result.Failure is not { Code: ErrorCode.Unavailable })
                 return result with { Region = node.Region };
             if (await FindNewerAsync(found, budget.Left) is not { } newer)
-                return result with { Region = node.Region, Failure = coordination.IsOutdated ? Behind(partition) : result.Failure };
+                return result with
+                {
+                    Region = node.Region,
+                    Failure = coordination.IsOutdated ? Behind(partition) : result.Failure,
+                };
             found = newer;
         }
     }
 
     /// <summary>The caller tries again after this refusal: the meta range may only be changing its leader.</summary>
-    private Failure Behind(RangeId partition) => Failure.NotApplied(ErrorCode.RangeMoved, $"node {node.Name} does not know the newest configuration of partition {partition}");
+    private Failure Behind(RangeId partition) =>
+        Failure.NotApplied(
+            ErrorCode.RangeMoved,
+            $"node {node.Name} does not know the newest configuration of partition {partition}"
+        );
 
-    /// <summary>The partition by a newer configuration than the one that was refused; null when there is no time left, or this node's replica was replaced.</summary>
+    /// <summary>
+    /// The partition by a newer configuration than the one that was refused; null when there is no time left, or this
+    /// node's replica was replaced.
+    /// </summary>
     private async Task<EventualPartition?> FindNewerAsync(EventualPartition than, TimeSpan left)
     {
         await meta.TryRefreshAsync(left < RefreshPatience ? left : RefreshPatience, CancellationToken.None);
-        return left > TimeSpan.Zero && partitions.Find(than.Range.Id) is { } newer && newer.Configuration.Version > than.Configuration.Version && newer.On(node.Name) == than.On(node.Name)
+        return
+            left > TimeSpan.Zero
+            && partitions.Find(than.Range.Id) is { } newer
+            && newer.Configuration.Version > than.Configuration.Version
+            && newer.On(node.Name) == than.On(node.Name)
             ? newer
             : null;
     }
 
     /// <summary>
-    /// The partition by a newer configuration. After a pause also by the same one: the meta range may be unreachable, or a replica is only being opened. Null when there is no
-    /// time left, or this node's replica was replaced.
+    /// The partition by a newer configuration. After a pause also by the same one: the meta range may be unreachable,
+    /// or a replica is only being opened. Null when there is no time left, or this node's replica was replaced.
     /// </summary>
     private async Task<EventualPartition?> FindAgainAsync(EventualPartition than, TimeBudget budget)
     {
         if (await FindNewerAsync(than, budget.Left) is { } newer)
             return newer;
         await Task.Delay(Pause, time);
-        return budget.Left > TimeSpan.Zero && partitions.Find(than.Range.Id) is { } newest && newest.On(node.Name) == than.On(node.Name) ? newest : null;
+        return
+            budget.Left > TimeSpan.Zero
+            && partitions.Find(than.Range.Id) is { } newest
+            && newest.On(node.Name) == than.On(node.Name)
+            ? newest
+            : null;
     }
 
-    private async Task<(EventualReplica? Replica, EventualPartition? Partition, Failure? Failure)> FindAsync(RangeId partition, long configuration, TimeSpan patience)
+    private async Task<(EventualReplica? Replica, EventualPartition? Partition, Failure? Failure)> FindAsync(
+        RangeId partition,
+        long configuration,
+        TimeSpan patience
+    )
     {
         var found = partitions.Find(partition);
         if (found is null || found.Configuration.Version < configuration)
@@ -99,12 +153,21 @@ internal sealed class EventualCoordinator(
         if (found is null || found.Configuration.Version < configuration)
             return (null, null, Behind(partition));
         if (found.On(node.Name) is not { } own)
-            return (null, null, Failure.NotApplied(ErrorCode.RangeMoved, $"partition {partition} has no replica on node {node.Name}"));
+            return (
+                null,
+                null,
+                Failure.NotApplied(ErrorCode.RangeMoved, $"partition {partition} has no replica on node {node.Name}")
+            );
         return await host.FindAsync(partition, own.Id) is { } replica
             ? (replica, found, null)
-            : (null, null, Failure.NotApplied(
-                ErrorCode.Unavailable,
-                $"the replica of partition {partition} on node {node.Name} cannot be used "
-                + $"now{(host.FindSlot(partition)?.Life.Problem is { } reason ? $": {reason}" : "")}"));
+            : (
+                null,
+                null,
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"the replica of partition {partition} on node {node.Name} cannot be used "
+                        + $"now{(host.FindSlot(partition)?.Life.Problem is { } reason ? $": {reason}" : "")}"
+                )
+            );
     }
 }

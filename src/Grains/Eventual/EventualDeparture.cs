@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Deletes this node's replicas that left their partitions. Before that each is compared with those that stay: a write of level one, or one that the node took while it was
-/// cut off, may be nowhere else. Only the node itself deletes them, after it has read their rows, so nobody with an old view deletes one that counts.
+/// Deletes this node's replicas that left their partitions. Before that each is compared with those that stay: a write
+/// of level one, or one that the node took while it was cut off, may be nowhere else. Only the node itself deletes
+/// them, after it has read their rows, so nobody with an old view deletes one that counts.
 /// </summary>
 internal sealed class EventualDeparture(
     NodeOptions node,
@@ -22,7 +23,8 @@ internal sealed class EventualDeparture(
     MetaCache meta,
     EventualOptions options,
     TimeProvider time,
-    ILogger<EventualDeparture> logger)
+    ILogger<EventualDeparture> logger
+)
 {
     /// <summary>Replicas that leave in one round.</summary>
     private const int MaxAtOnce = 16;
@@ -31,7 +33,10 @@ internal sealed class EventualDeparture(
 
     private long? _looked;
 
-    /// <summary>Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range for hours.</summary>
+    /// <summary>
+    /// Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range
+    /// for hours.
+    /// </summary>
     private string? _problem;
 
     public async Task LeaveAsync(CancellationToken cancellationToken)
@@ -41,12 +46,24 @@ internal sealed class EventualDeparture(
         _looked = time.GetTimestamp();
         try
         {
-            var gone = await DeleteAsync([.. FindLeft(await meta.RefreshAsync(cancellationToken)).Take(MaxAtOnce)], cancellationToken);
+            var gone = await DeleteAsync(
+                [.. FindLeft(await meta.RefreshAsync(cancellationToken)).Take(MaxAtOnce)],
+                cancellationToken
+            );
 
             // The rows may have changed meanwhile; what is deleted stays so, and the next round finds it.
             var snapshot = await meta.RefreshAsync(cancellationToken);
-            var changes = FindLeft(snapshot).Where(left => gone.Contains(left.Replica.Id)).Select(left => MetaChange.Put(
-                MetaRows.MoveKey(left.Move.Range), left.Move with { Leaving = [.. left.Move.Leaving!.Where(other => other != left.Replica)] }));
+            var changes = FindLeft(snapshot)
+                .Where(left => gone.Contains(left.Replica.Id))
+                .Select(left =>
+                    MetaChange.Put(
+                        MetaRows.MoveKey(left.Move.Range),
+                        left.Move with
+                        {
+                            Leaving = [.. left.Move.Leaving!.Where(other => other != left.Replica)],
+                        }
+                    )
+                );
             if (gone.Count > 0)
                 await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken);
             _problem = null;
@@ -61,7 +78,10 @@ internal sealed class EventualDeparture(
 
     /// <summary>Deletes replicas one after the other, except those whose comparisons wait for other regions.</summary>
     /// <returns>The replicas that are gone.</returns>
-    private async Task<HashSet<Guid>> DeleteAsync(List<(MoveRow Move, ReplicaDescriptor Replica)> left, CancellationToken cancellationToken)
+    private async Task<HashSet<Guid>> DeleteAsync(
+        List<(MoveRow Move, ReplicaDescriptor Replica)> left,
+        CancellationToken cancellationToken
+    )
     {
         List<Task<bool>> deletions = [];
         foreach (var (move, replica) in left)
@@ -75,11 +95,19 @@ internal sealed class EventualDeparture(
         return [.. left.Where((_, index) => areGone[index]).Select(each => each.Replica.Id)];
     }
 
-    private IEnumerable<(MoveRow Move, ReplicaDescriptor Replica)> FindLeft(MetaSnapshot? snapshot) => (snapshot?.Moves ?? [])
-        .Where(move => partitions.Find(move.Range) is not null)
-        .SelectMany(move => (move.Leaving ?? []).Where(replica => replica.Node == node.Name), (move, replica) => (move, replica));
+    private IEnumerable<(MoveRow Move, ReplicaDescriptor Replica)> FindLeft(MetaSnapshot? snapshot) =>
+        (snapshot?.Moves ?? [])
+            .Where(move => partitions.Find(move.Range) is not null)
+            .SelectMany(
+                move => (move.Leaving ?? []).Where(replica => replica.Node == node.Name),
+                (move, replica) => (move, replica)
+            );
 
-    private async Task<bool> TryDeleteAsync(MoveRow move, ReplicaDescriptor replica, CancellationToken cancellationToken)
+    private async Task<bool> TryDeleteAsync(
+        MoveRow move,
+        ReplicaDescriptor replica,
+        CancellationToken cancellationToken
+    )
     {
         if (partitions.Find(move.Range) is not { } partition || partition.Configuration.Contains(replica.Id))
             return false;
@@ -91,7 +119,15 @@ internal sealed class EventualDeparture(
                 return false;
 
             // One that never joined took nothing.
-            if (open.Standing.IsJoined && !(await new PartitionRepair(open, transport, options, time).RunAsync(partition.Compared, cancellationToken)).IsComplete)
+            if (
+                open.Standing.IsJoined
+                && !(
+                    await new PartitionRepair(open, transport, options, time).RunAsync(
+                        partition.Compared,
+                        cancellationToken
+                    )
+                ).IsComplete
+            )
                 return false;
         }
 

@@ -13,13 +13,18 @@ namespace GrainDb.Grains.Eventual;
 /// <param name="Keyspace">Its keyspace.</param>
 /// <param name="Range">Its descriptor; the generation is the version of the configuration.</param>
 /// <param name="Configuration">Its replicas, and the nodes that may keep hints for it.</param>
-internal sealed record EventualPartition(KeyspaceDescriptor Keyspace, RangeDescriptor Range, PartitionConfiguration Configuration)
+internal sealed record EventualPartition(
+    KeyspaceDescriptor Keyspace,
+    RangeDescriptor Range,
+    PartitionConfiguration Configuration
+)
 {
     /// <summary>The replica that a node has, or is to get; null when it has none.</summary>
     public ReplicaDescriptor? On(string node) => Configuration.All.FirstOrDefault(replica => replica.Node == node);
 
     /// <summary>
-    /// The replicas with which one that joins, or leaves, must be compared. Nodes that are lost take no part, if every quorum has one of the others.
+    /// The replicas with which one that joins, or leaves, must be compared. Nodes that are lost take no part, if every
+    /// quorum has one of the others.
     /// </summary>
     public required PartitionConfiguration Compared { get; init; }
 }
@@ -27,7 +32,10 @@ internal sealed record EventualPartition(KeyspaceDescriptor Keyspace, RangeDescr
 /// <summary>Partitions of active eventual keyspaces by this node's view of the meta range.</summary>
 internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
 {
-    /// <summary>Nodes of each region that have no replica and may keep hints for a partition: more than can be down while it serves.</summary>
+    /// <summary>
+    /// Nodes of each region that have no replica and may keep hints for a partition: more than can be down while it
+    /// serves.
+    /// </summary>
     private const int MaxFallbacks = 4;
 
     private volatile View? _view;
@@ -39,38 +47,59 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
     public IReadOnlyList<EventualPartition> Own => Current()?.Own ?? [];
 
     /// <summary>
-    /// Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum of a region has one of them. A region that seems lost may only be cut
-    /// off, and go on writing. So the partition does without a region only if an operator has taken it out of the keyspace, and another region has enough.
+    /// Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum of a region has
+    /// one of them. A region that seems lost may only be cut off, and go on writing. So the partition does without a
+    /// region only if an operator has taken it out of the keyspace, and another region has enough.
     /// </summary>
     public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range)
     {
-        var regions = range.Replicas
-            .GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
-            .Select(region => (HasEnough: There(snapshot, [.. region]).Length * 2 >= region.Count(), IsGivenUp: IsGivenUp(snapshot, range, region.First().Node)))
+        var regions = range
+            .Replicas.GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
+            .Select(region =>
+                (
+                    HasEnough: There(snapshot, [.. region]).Length * 2 >= region.Count(),
+                    IsGivenUp: IsGivenUp(snapshot, range, region.First().Node)
+                )
+            )
             .ToList();
-        return regions.Exists(region => region.HasEnough) && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
+        return regions.Exists(region => region.HasEnough)
+            && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
     }
 
     /// <summary>
-    /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the others would then refuse its states. The wait for a lost
-    /// node ends, unless the partition has no replica in its region now: that region may be cut off, and hold the only copies of what it writes meanwhile.
+    /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the
+    /// others would then refuse its states. The wait for a lost node ends, unless the partition has no replica in its
+    /// region now: that region may be cut off, and hold the only copies of what it writes meanwhile.
     /// </summary>
-    public static bool AwaitsHandOver(MetaSnapshot snapshot, RangeDescriptor range, Func<string, bool> isLive) => (snapshot.FindMove(range.Id)?.Leaving ?? []).Any(left =>
-        snapshot.Members.Any(member => member.Name == left.Node)
-        && (!snapshot.Lost.Contains(left.Node) || isLive(left.Node) || range.Nodes.All(name => snapshot.RegionOf(name) != snapshot.RegionOf(left.Node))));
+    public static bool AwaitsHandOver(MetaSnapshot snapshot, RangeDescriptor range, Func<string, bool> isLive) =>
+        (snapshot.FindMove(range.Id)?.Leaving ?? []).Any(left =>
+            snapshot.Members.Any(member => member.Name == left.Node)
+            && (
+                !snapshot.Lost.Contains(left.Node)
+                || isLive(left.Node)
+                || range.Nodes.All(name => snapshot.RegionOf(name) != snapshot.RegionOf(left.Node))
+            )
+        );
 
-    /// <summary>Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.</summary>
+    /// <summary>
+    /// Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.
+    /// </summary>
     public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
     {
-        var regions = nodes.Distinct(StringComparer.Ordinal).Where(name => snapshot.RegionOf(name) is not null).ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
+        var regions = nodes
+            .Distinct(StringComparer.Ordinal)
+            .Where(name => snapshot.RegionOf(name) is not null)
+            .ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
         return regions.Values.Distinct(StringComparer.Ordinal).Count() > 1 ? regions : null;
     }
 
     /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
     private static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
-        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
+        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies
+        && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
 
-    private static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) => [.. replicas.Where(replica => !snapshot.Lost.Contains(replica.Node))];
+    private static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) =>
+        [.. replicas.Where(replica => !snapshot.Lost.Contains(replica.Node))];
 
     private View? Current()
     {
@@ -88,40 +117,72 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
 
         public MetaSnapshot Snapshot => snapshot;
 
-        public EventualPartition? Find(RangeId partition) => _known.TryGetValue(partition, out var known) ? known : _known[partition] = Make(partition);
+        public EventualPartition? Find(RangeId partition) =>
+            _known.TryGetValue(partition, out var known) ? known : _known[partition] = Make(partition);
 
-        public IReadOnlyList<EventualPartition> Own => _own ??=
-        [
-            .. snapshot.KeyspaceRows
-                .Where(row => row.State == KeyspaceState.Active && row.Keyspace.Family == KeyspaceFamily.Eventual)
-                .SelectMany(row => snapshot.FindKeyspace(row.Keyspace.Name)!.Ranges)
-                .Where(range => range.On(node) is not null || snapshot.FindMove(range.Id) is { Incoming: not null })
-                .Select(range => Find(range.Id))
-                .OfType<EventualPartition>()
-                .Where(partition => partition.On(node) is not null),
-        ];
+        public IReadOnlyList<EventualPartition> Own =>
+            _own ??= [
+                .. snapshot
+                    .KeyspaceRows.Where(row =>
+                        row.State == KeyspaceState.Active && row.Keyspace.Family == KeyspaceFamily.Eventual
+                    )
+                    .SelectMany(row => snapshot.FindKeyspace(row.Keyspace.Name)!.Ranges)
+                    .Where(range => range.On(node) is not null || snapshot.FindMove(range.Id) is { Incoming: not null })
+                    .Select(range => Find(range.Id))
+                    .OfType<EventualPartition>()
+                    .Where(partition => partition.On(node) is not null),
+            ];
 
         private EventualPartition? Make(RangeId partition)
         {
-            if (snapshot.FindRange(partition) is not { } range || snapshot.FindActive(range.Keyspace) is not { Keyspace: { Family: KeyspaceFamily.Eventual } keyspace })
+            if (
+                snapshot.FindRange(partition) is not { } range
+                || snapshot.FindActive(range.Keyspace) is not { Keyspace: { Family: KeyspaceFamily.Eventual } keyspace }
+            )
                 return null;
             var move = snapshot.FindMove(partition);
             var incoming = move?.Incoming ?? [];
-            string[] fallbacks = [.. range.Nodes.Select(snapshot.RegionOf).OfType<string>().Distinct(StringComparer.Ordinal).SelectMany(FallbacksIn)];
+            string[] fallbacks =
+            [
+                .. range
+                    .Nodes.Select(snapshot.RegionOf)
+                    .OfType<string>()
+                    .Distinct(StringComparer.Ordinal)
+                    .SelectMany(FallbacksIn),
+            ];
             var configuration = new PartitionConfiguration(range.Generation, range.Replicas, incoming, fallbacks)
             {
                 Coordinators = range.Coordinators,
-                Regions = RegionsOf(snapshot, [.. range.Nodes, .. incoming.Concat(move?.Leaving ?? []).Select(replica => replica.Node), .. fallbacks]),
+                Regions = RegionsOf(
+                    snapshot,
+                    [
+                        .. range.Nodes,
+                        .. incoming.Concat(move?.Leaving ?? []).Select(replica => replica.Node),
+                        .. fallbacks,
+                    ]
+                ),
             };
-            var compared = move is not null && HasEnoughLeft(snapshot, range)
-                ? configuration with { Members = There(snapshot, range.Replicas), Incoming = There(snapshot, incoming) }
-                : configuration;
+            var compared =
+                move is not null && HasEnoughLeft(snapshot, range)
+                    ? configuration with
+                    {
+                        Members = There(snapshot, range.Replicas),
+                        Incoming = There(snapshot, incoming),
+                    }
+                    : configuration;
             return new(keyspace, range, configuration) { Compared = compared };
 
             IEnumerable<string> FallbacksIn(string region)
             {
-                var walk = snapshot.Rings.GetValueOrDefault(region)?.GetNodes(RingRange.TokenOf(range.Keyspace, keyspace.Partitioning, range.Start), range.Replicas.Length + MaxFallbacks);
-                return (walk ?? []).Where(name => range.On(name) is null && !Array.Exists(incoming, replica => replica.Node == name)).Take(MaxFallbacks);
+                var walk = snapshot
+                    .Rings.GetValueOrDefault(region)
+                    ?.GetNodes(
+                        RingRange.TokenOf(range.Keyspace, keyspace.Partitioning, range.Start),
+                        range.Replicas.Length + MaxFallbacks
+                    );
+                return (walk ?? [])
+                    .Where(name => range.On(name) is null && !Array.Exists(incoming, replica => replica.Node == name))
+                    .Take(MaxFallbacks);
             }
         }
     }

@@ -10,12 +10,20 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Replaces replicas that this node lost, by damage or with its disk: (1) the node's manifest lists a replica of a new incarnation; (2) the partition's row names it, under the
-/// next version of the configuration. It joins, is compared with all others, and then counts for reads. After a crash between (1) and (2) the next attempt uses the listed
+/// Replaces replicas that this node lost, by damage or with its disk: (1) the node's manifest lists a replica of a new
+/// incarnation; (2) the partition's row names it, under the next version of the configuration. It joins, is compared
+/// with all others, and then counts for reads. After a crash between (1) and (2) the next attempt uses the listed
 /// replica. Only the node itself does this, so a row and a manifest that differ always mean that it is not finished.
 /// </summary>
 internal sealed class EventualReplacement(
-    NodeOptions node, NodeStorage storage, EventualHost host, EventualPartitions partitions, MetaCache meta, TimeProvider time, ILogger<EventualReplacement> logger)
+    NodeOptions node,
+    NodeStorage storage,
+    EventualHost host,
+    EventualPartitions partitions,
+    MetaCache meta,
+    TimeProvider time,
+    ILogger<EventualReplacement> logger
+)
 {
     /// <summary>Replicas replaced by one change of the meta range.</summary>
     private const int MaxAtOnce = 64;
@@ -24,7 +32,10 @@ internal sealed class EventualReplacement(
 
     private long? _looked;
 
-    /// <summary>Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range for hours.</summary>
+    /// <summary>
+    /// Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range
+    /// for hours.
+    /// </summary>
     private string? _problem;
 
     public async Task ReplaceLostAsync(CancellationToken cancellationToken)
@@ -62,23 +73,46 @@ internal sealed class EventualReplacement(
     {
         // One that left is deleted first (EventualDeparture): it must not be taken for the new one.
         var wanted = partition.On(node.Name)!.Id;
-        var hasLeft = (meta.Current?.FindMove(partition.Range.Id)?.Leaving ?? []).Any(left => left.Id == storage.FindReplica(partition.Range.Id)?.Id);
-        return !hasLeft && (storage.FindReplica(partition.Range.Id)?.Id != wanted || host.FindSlot(partition.Range.Id) is { Life.IsLost: true });
+        var hasLeft = (meta.Current?.FindMove(partition.Range.Id)?.Leaving ?? []).Any(left =>
+            left.Id == storage.FindReplica(partition.Range.Id)?.Id
+        );
+        return !hasLeft
+            && (
+                storage.FindReplica(partition.Range.Id)?.Id != wanted
+                || host.FindSlot(partition.Range.Id) is { Life.IsLost: true }
+            );
     }
 
     private async Task<IEnumerable<MetaChange>> ReplaceAsync(MetaSnapshot snapshot, EventualPartition partition)
     {
         var (range, old) = (partition.Range, partition.On(node.Name)!);
-        if (storage.FindReplica(range.Id) is { } listed && (listed.Id == old.Id || host.FindSlot(range.Id) is { Life.IsLost: true }))
+        if (
+            storage.FindReplica(range.Id) is { } listed
+            && (listed.Id == old.Id || host.FindSlot(range.Id) is { Life.IsLost: true })
+        )
             await host.RemoveReplicaAsync(range.Id, listed.Id, Epoch.Zero);
-        var fresh = new ReplicaDescriptor(node.Name, storage.FindReplica(range.Id) is { IsOpened: false } unused ? unused.Id : Guid.NewGuid());
-        var planned = new PlannedReplica(range.Id, fresh.Id, RangeConfiguration.Unknown) { Conflict = partition.Keyspace.Conflict };
+        var fresh = new ReplicaDescriptor(
+            node.Name,
+            storage.FindReplica(range.Id) is { IsOpened: false } unused ? unused.Id : Guid.NewGuid()
+        );
+        var planned = new PlannedReplica(range.Id, fresh.Id, RangeConfiguration.Unknown)
+        {
+            Conflict = partition.Keyspace.Conflict,
+        };
         if (storage.CreateReplicas(new ReplicaCreation(storage.Identity.Incarnation, [planned])) is { } refused)
             throw new InvalidOperationException(refused.Detail);
         if (range.Replicas.Contains(old)) // else the partition moves here, and the old id only held its place
             EventualHostLog.Replacing(logger, range.Id, old.Id, fresh.Id);
-        ReplicaDescriptor[] WithFresh(ReplicaDescriptor[] replicas) => [.. replicas.Select(replica => replica == old ? fresh : replica)];
-        var changed = MetaChange.Put(MetaRows.RangeKey(range.Id), range with { Generation = range.Generation + 1, Replicas = WithFresh(range.Replicas) });
+        ReplicaDescriptor[] WithFresh(ReplicaDescriptor[] replicas) =>
+            [.. replicas.Select(replica => replica == old ? fresh : replica)];
+        var changed = MetaChange.Put(
+            MetaRows.RangeKey(range.Id),
+            range with
+            {
+                Generation = range.Generation + 1,
+                Replicas = WithFresh(range.Replicas),
+            }
+        );
         return snapshot.FindMove(range.Id) is { Incoming: { } incoming } move
             ? [changed, MetaChange.Put(MetaRows.MoveKey(range.Id), move with { Incoming = WithFresh(incoming) })]
             : [changed];

@@ -10,13 +10,22 @@ using Orleans.Placement;
 
 namespace GrainDb.Grains.Eventual;
 
-/// <summary>The grain of one eventual replica, pinned to its node. Hands every message to the replica, whose flushes run on other threads.</summary>
+/// <summary>
+/// The grain of one eventual replica, pinned to its node. Hands every message to the replica, whose flushes run on
+/// other threads.
+/// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
 [GrainType(GrainTypes.EventualReplica)]
 [Reentrant]
 [Immovable]
-internal sealed class EventualReplicaGrain(NodeOptions node, EventualAnswers answers, EventualCoordinator coordinator, EventualHost host, EventualCare care) : Grain, IEventualReplicaGrain
+internal sealed class EventualReplicaGrain(
+    NodeOptions node,
+    EventualAnswers answers,
+    EventualCoordinator coordinator,
+    EventualHost host,
+    EventualCare care
+) : Grain, IEventualReplicaGrain
 {
     private RangeId _partition;
 
@@ -24,18 +33,23 @@ internal sealed class EventualReplicaGrain(NodeOptions node, EventualAnswers ans
     {
         var key = ReplicaKey.Parse(this.GetPrimaryKeyString());
         _partition = key.Range;
-        return key.Node == node.Name ? Task.CompletedTask : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
+        return key.Node == node.Name
+            ? Task.CompletedTask
+            : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
-    public Task<EventualWriteResult> CoordinateAsync(CoordinateWrite request) => coordinator.WriteAsync(_partition, request);
+    public Task<EventualWriteResult> CoordinateAsync(CoordinateWrite request) =>
+        coordinator.WriteAsync(_partition, request);
 
-    public Task<EventualReadResult> CoordinateAsync(CoordinateRead request) => coordinator.ReadAsync(_partition, request);
+    public Task<EventualReadResult> CoordinateAsync(CoordinateRead request) =>
+        coordinator.ReadAsync(_partition, request);
 
     public Task<MergeAnswer> MergeAsync(MergeRequest request) => answers.MergeAsync(_partition, request);
 
     public Task<StateAnswer> ReadAsync(StateRequest request) => answers.ReadAsync(_partition, request);
 
-    public Task<ExchangeAnswer> OpenExchangeAsync(ExchangeRequest request) => answers.OpenExchangeAsync(_partition, request);
+    public Task<ExchangeAnswer> OpenExchangeAsync(ExchangeRequest request) =>
+        answers.OpenExchangeAsync(_partition, request);
 
     public Task<TreeAnswer> GetTreeAsync(TreeRequest request) => answers.GetTreeAsync(_partition, request);
 
@@ -51,13 +65,22 @@ internal sealed class EventualReplicaGrain(NodeOptions node, EventualAnswers ans
 
     public Task<bool> MarkForRepairAsync(Guid replica) => answers.MarkForRepairAsync(_partition, replica);
 
-    public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) => answers.DismissAsync(_partition, key, winner);
+    public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) =>
+        answers.DismissAsync(_partition, key, winner);
 
     public Task<bool> CompareAsync() => Task.FromResult(care.Request(_partition));
 
     public async Task CheckpointAsync()
     {
-        if (host.FindSlot(_partition) is { Replica: not null, Checkpoints: { } checkpoints } && await checkpoints.NowAsync() is null) // an idle replica needs none
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"no checkpoint of partition {_partition} was written; the node's log says why"));
+        if (
+            host.FindSlot(_partition) is { Replica: not null, Checkpoints: { } checkpoints }
+            && await checkpoints.NowAsync() is null
+        ) // an idle replica needs none
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"no checkpoint of partition {_partition} was written; the node's log says why"
+                )
+            );
     }
 }

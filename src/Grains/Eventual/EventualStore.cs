@@ -15,8 +15,10 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// The data operations of eventual keyspaces. Keyspace and key give the partition; one of its replicas coordinates, this node's own if there is one. A write goes to a second
-/// replica only if the first certainly did nothing (<see cref="WriteForwarding"/>), a read to any that answers. Replicas of this region come first (<see cref="RegionRouting"/>).
+/// The data operations of eventual keyspaces. Keyspace and key give the partition; one of its replicas coordinates,
+/// this node's own if there is one. A write goes to a second replica only if the first certainly did nothing
+/// (<see cref="WriteForwarding"/>), a read to any that answers. Replicas of this region come first
+/// (<see cref="RegionRouting"/>).
 /// </summary>
 internal sealed class EventualStore(
     NodeOptions node,
@@ -29,13 +31,15 @@ internal sealed class EventualStore(
     LiveNodes live,
     ClockWatch distances,
     HybridLogicalClock clock,
-    TimeProvider time) : IEventualStore
+    TimeProvider time
+) : IEventualStore
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A refused request is repeated while it has more time left than this, or more than a quarter of its time. An attempt that the deadline cuts off has an unknown outcome.
+    /// A refused request is repeated while it has more time left than this, or more than a quarter of its time. An
+    /// attempt that the deadline cuts off has an unknown outcome.
     /// </summary>
     private static readonly TimeSpan LeastTimeToRepeat = TimeSpan.FromSeconds(1);
 
@@ -45,7 +49,8 @@ internal sealed class EventualStore(
         EventualLevel level,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         var fence = new WriteFence(meta);
         if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
@@ -56,31 +61,55 @@ internal sealed class EventualStore(
             level,
             (partition, left) => WriteAsync(partition, write, level, idempotency, left, cancellationToken),
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
         clock.TryReceive(result.Version); // refused when the other clock is too far ahead
         return fence.Confirm(result);
     }
 
-    public ValueTask<EventualReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, EventualLevel level, TimeSpan timeout, CancellationToken cancellationToken) =>
+    public ValueTask<EventualReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        EventualLevel level,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
         KeyLimits.Check(key) is { } invalid
             ? new(EventualReadResult.Failed(invalid))
-            : new(RunAsync(
-                keyspace,
-                key,
-                level,
-                (partition, left) => ReadAsync(partition, key, level, left, cancellationToken),
-                timeout,
-                cancellationToken));
+            : new(
+                RunAsync(
+                    keyspace,
+                    key,
+                    level,
+                    (partition, left) => ReadAsync(partition, key, level, left, cancellationToken),
+                    timeout,
+                    cancellationToken
+                )
+            );
 
-    public async Task<ConflictPage> ListConflictsAsync(string keyspace, ConflictPosition? after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<ConflictPage> ListConflictsAsync(
+        string keyspace,
+        ConflictPosition? after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
-        return await FindKeyspaceAsync(keyspace, timeout, cancellationToken) is (var map, var failure) && failure is not null
+        return
+            await FindKeyspaceAsync(keyspace, timeout, cancellationToken) is (var map, var failure)
+            && failure is not null
             ? ConflictPage.Failed(failure)
             : await conflicts.RunAsync(map!, after, limit, budget.Left, cancellationToken);
     }
 
-    public async Task<ConflictDismissal> DismissConflictAsync(string keyspace, ReadOnlyMemory<byte> key, Dot winner, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<ConflictDismissal> DismissConflictAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        Dot winner,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (KeyLimits.Check(key) is { } invalid)
             return ConflictDismissal.Failed(invalid);
@@ -90,7 +119,8 @@ internal sealed class EventualStore(
             EventualLevel.One,
             (partition, left) => conflicts.DismissAsync(partition, key, winner, left, cancellationToken),
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     public async Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
@@ -101,19 +131,36 @@ internal sealed class EventualStore(
         {
             return meta.Current?.FindRange(partition) is null
                 ? Failure.NotApplied(ErrorCode.RangeNotFound, $"there is no range {partition}")
-                : Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"range {partition} belongs to a strong keyspace: its replicas follow one log");
+                : Failure.NotApplied(
+                    ErrorCode.UnsupportedForFamily,
+                    $"range {partition} belongs to a strong keyspace: its replicas follow one log"
+                );
         }
 
-        var asked = await Task.WhenAll(found.Configuration.All.Where(replica => live.Find(replica.Node) is not null)
-            .Select(replica => AskToCompareAsync(partition, replica, timeout, cancellationToken)).ToList());
-        return asked.Contains(true) ? null : Failure.NotApplied(ErrorCode.Unavailable, $"no replica of range {partition} answered");
+        var asked = await Task.WhenAll(
+            found
+                .Configuration.All.Where(replica => live.Find(replica.Node) is not null)
+                .Select(replica => AskToCompareAsync(partition, replica, timeout, cancellationToken))
+                .ToList()
+        );
+        return asked.Contains(true)
+            ? null
+            : Failure.NotApplied(ErrorCode.Unavailable, $"no replica of range {partition} answered");
     }
 
-    private async Task<bool> AskToCompareAsync(RangeId partition, ReplicaDescriptor replica, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<bool> AskToCompareAsync(
+        RangeId partition,
+        ReplicaDescriptor replica,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return await transport.On(partition, replica.Node).CompareAsync().WaitAsync(timeout, time, cancellationToken);
+            return await transport
+                .On(partition, replica.Node)
+                .CompareAsync()
+                .WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
@@ -122,7 +169,13 @@ internal sealed class EventualStore(
     }
 
     private async Task<EventualWriteResult> WriteAsync(
-        EventualPartition partition, EventualWrite write, EventualLevel level, IdempotencyStamp? idempotency, TimeSpan left, CancellationToken cancellationToken)
+        EventualPartition partition,
+        EventualWrite write,
+        EventualLevel level,
+        IdempotencyStamp? idempotency,
+        TimeSpan left,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, left);
         var (configuration, region) = (partition.Configuration, ServingRegion(partition));
@@ -130,17 +183,32 @@ internal sealed class EventualStore(
             return EventualWriteResult.Failed(cutOff);
         configuration = idempotency is null
             ? RegionRouting.Candidates(configuration, region, level)
-            : configuration with { Members = [IdempotencyCoordinator.Of(configuration.Within(region), write.Key.Span)], Incoming = [] };
+            : configuration with
+            {
+                Members = [IdempotencyCoordinator.Of(configuration.Within(region), write.Key.Span)],
+                Incoming = [],
+            };
         return await new WriteForwarding(transport.IsReachable, PutAsync).RunAsync(configuration, node.Name);
 
         async Task<EventualWriteResult?> PutAsync(ReplicaDescriptor replica)
         {
             if (budget.IsOver)
-                return EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left; nothing was written"));
-            var request = new CoordinateWrite(partition.Configuration.Version, write, level, idempotency, budget.LeftForCallee);
+                return EventualWriteResult.Failed(
+                    Failure.NotApplied(ErrorCode.Unavailable, "no time is left; nothing was written")
+                );
+            var request = new CoordinateWrite(
+                partition.Configuration.Version,
+                write,
+                level,
+                idempotency,
+                budget.LeftForCallee
+            );
             try
             {
-                var running = replica.Node == node.Name ? coordinator.WriteAsync(partition.Range.Id, request) : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
+                var running =
+                    replica.Node == node.Name
+                        ? coordinator.WriteAsync(partition.Range.Id, request)
+                        : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
                 return await running.WaitAsync(budget.Left, time, cancellationToken);
             }
             catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
@@ -150,18 +218,27 @@ internal sealed class EventualStore(
         }
     }
 
-    private async Task<EventualReadResult> ReadAsync(EventualPartition partition, ReadOnlyMemory<byte> key, EventualLevel level, TimeSpan left, CancellationToken cancellationToken)
+    private async Task<EventualReadResult> ReadAsync(
+        EventualPartition partition,
+        ReadOnlyMemory<byte> key,
+        EventualLevel level,
+        TimeSpan left,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, left);
         var region = ServingRegion(partition);
         if (RegionFailure(partition.Configuration, region, level) is { } cutOff)
             return EventualReadResult.Failed(cutOff);
-        var last = EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive"));
+        var last = EventualReadResult.Failed(
+            Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive")
+        );
         EventualReadResult? moved = null; // goes before other refusals, because another attempt may mend it
         List<ReplicaDescriptor> candidates =
         [
-            .. RegionRouting.Candidates(partition.Configuration, region, level).All
-                .Where(replica => replica.Node == node.Name || transport.IsReachable(replica.Node))
+            .. RegionRouting
+                .Candidates(partition.Configuration, region, level)
+                .All.Where(replica => replica.Node == node.Name || transport.IsReachable(replica.Node))
                 .OrderBy(replica => replica.Node == node.Name ? 0 : 1),
         ];
         foreach (var replica in candidates)
@@ -173,12 +250,17 @@ internal sealed class EventualStore(
             var request = new CoordinateRead(partition.Configuration.Version, key, level, patience.LeftForCallee);
             try
             {
-                var running = replica.Node == node.Name ? coordinator.ReadAsync(partition.Range.Id, request) : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
+                var running =
+                    replica.Node == node.Name
+                        ? coordinator.ReadAsync(partition.Range.Id, request)
+                        : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
                 last = await running.WaitAsync(patience.Left, time, cancellationToken);
             }
             catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
             {
-                last = EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, $"node {replica.Node} did not answer the read in time"));
+                last = EventualReadResult.Failed(
+                    Failure.NotApplied(ErrorCode.Unavailable, $"node {replica.Node} did not answer the read in time")
+                );
             }
 
             if (last.Failure is not { Code: ErrorCode.Unavailable or ErrorCode.RangeMoved })
@@ -189,14 +271,18 @@ internal sealed class EventualStore(
         return moved ?? last;
     }
 
-    /// <summary>Finds the partition and tries. Tries again only if this node or a replica had an old configuration, and so certainly nothing happened.</summary>
+    /// <summary>
+    /// Finds the partition and tries. Tries again only if this node or a replica had an old configuration, and so
+    /// certainly nothing happened.
+    /// </summary>
     private async Task<T> RunAsync<T>(
         string keyspace,
         ReadOnlyMemory<byte> key,
         EventualLevel level,
         Func<EventualPartition, TimeSpan, Task<T>> attempt,
         TimeSpan timeout,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
         where T : IFailable<T>
     {
         var budget = new TimeBudget(time, timeout);
@@ -222,10 +308,19 @@ internal sealed class EventualStore(
             await meta.TryRefreshAsync(budget.AtMost(RefreshPatience), cancellationToken);
         }
 
-        return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, refusal.Detail) with { RetryAfter = TimeSpan.FromSeconds(1) });
+        return T.Failed(
+            Failure.NotApplied(ErrorCode.Unavailable, refusal.Detail) with
+            {
+                RetryAfter = TimeSpan.FromSeconds(1),
+            }
+        );
     }
 
-    private async ValueTask<(KeyspaceMap? Map, Failure? Failure)> FindKeyspaceAsync(string keyspace, TimeSpan left, CancellationToken cancellationToken)
+    private async ValueTask<(KeyspaceMap? Map, Failure? Failure)> FindKeyspaceAsync(
+        string keyspace,
+        TimeSpan left,
+        CancellationToken cancellationToken
+    )
     {
         if (left <= TimeSpan.Zero)
             return (null, Failure.NotApplied(ErrorCode.Unavailable, "no time is left"));
@@ -234,7 +329,10 @@ internal sealed class EventualStore(
             return await requests.FindKeyspaceAsync(keyspace, left, cancellationToken) switch
             {
                 null => (null, Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'")),
-                { Keyspace.Family: KeyspaceFamily.Strong } => (null, Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is strong")),
+                { Keyspace.Family: KeyspaceFamily.Strong } => (
+                    null,
+                    Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is strong")
+                ),
                 var map => (map, null),
             };
         }
@@ -244,17 +342,30 @@ internal sealed class EventualStore(
         }
     }
 
-    private string ServingRegion(EventualPartition partition) => partition.Configuration.Regions is null
-        ? node.Region
-        : RegionRouting.Choose(partition.Configuration, node.Region, RegionRouting.ByDistance(partition.Keyspace.Regions?.Copies ?? [], RoundTripTo), live.UnreachableRegionOf);
+    private string ServingRegion(EventualPartition partition) =>
+        partition.Configuration.Regions is null
+            ? node.Region
+            : RegionRouting.Choose(
+                partition.Configuration,
+                node.Region,
+                RegionRouting.ByDistance(partition.Keyspace.Regions?.Copies ?? [], RoundTripTo),
+                live.UnreachableRegionOf
+            );
 
-    private TimeSpan? RoundTripTo(string region) => meta.Current!.Members.Where(member => member.Region == region).Min(member => distances.LeastRoundTripTo(member.Name));
+    private TimeSpan? RoundTripTo(string region) =>
+        meta.Current!.Members.Where(member => member.Region == region)
+            .Min(member => distances.LeastRoundTripTo(member.Name));
 
     private Failure? RegionFailure(PartitionConfiguration configuration, string region, EventualLevel level) =>
-        live.UnreachableRegions.Count == 0 ? null : RegionRouting.Refusal(configuration, region, level, live.UnreachableRegionOf);
+        live.UnreachableRegions.Count == 0
+            ? null
+            : RegionRouting.Refusal(configuration, region, level, live.UnreachableRegionOf);
 
     private static Failure? LevelFailure(EventualLevel level, PartitionConfiguration configuration) =>
         level.Kind == EventualLevelKind.Count && (level.Count < 1 || level.Count > configuration.Members.Length)
-            ? Failure.NotApplied(ErrorCode.InvalidRequest, $"{level.Count} replicas: the keyspace has {configuration.Members.Length} of each key")
+            ? Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"{level.Count} replicas: the keyspace has {configuration.Members.Length} of each key"
+            )
             : null;
 }

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Eventual;
 
-/// <summary>Delivers this node's hints to replicas on live nodes, tells replicas when hints for them were lost, drops old hints, and keeps the log short.</summary>
+/// <summary>
+/// Delivers this node's hints to replicas on live nodes, tells replicas when hints for them were lost, drops old hints,
+/// and keeps the log short.
+/// </summary>
 internal sealed class HintDelivery(
     NodeHints hints,
     EventualTransport transport,
@@ -19,7 +22,8 @@ internal sealed class HintDelivery(
     LiveNodes live,
     EventualOptions options,
     TimeProvider time,
-    ILogger<HintDelivery> logger) : BackgroundLoop
+    ILogger<HintDelivery> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AgeingInterval = TimeSpan.FromMinutes(1);
@@ -47,7 +51,8 @@ internal sealed class HintDelivery(
             {
                 await ((Task)meta.RefreshAsync(stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 EventualHostLog.DeliveryFailed(logger, exception);
             }
@@ -71,14 +76,24 @@ internal sealed class HintDelivery(
             return;
         // Hints for a node that will not come back go to those that took its place.
         var handoff = new Handoff(store, transport, ConfigurationOf, options, time);
-        foreach (var target in store.Targets.Where(target => live.Find(target.Node) is not null || meta.Current.IsGone(target.Node)))
+        foreach (
+            var target in store.Targets.Where(target =>
+                live.Find(target.Node) is not null || meta.Current.IsGone(target.Node)
+            )
+        )
         {
             if (_notBefore.TryGetValue(target.Id, out var notBefore) && time.GetTimestamp() < notBefore)
                 continue;
             var report = await handoff.RunAsync(target, stopping);
             instruments.Delivered(report);
             if (report.IsComplete || report.Delivered + report.Voided > 0)
-                EventualHostLog.Delivered(logger, report.Delivered, target.ToString(), report.Voided, report.IsComplete);
+                EventualHostLog.Delivered(
+                    logger,
+                    report.Delivered,
+                    target.ToString(),
+                    report.Voided,
+                    report.IsComplete
+                );
             _notBefore.Remove(target.Id);
             if (!report.IsComplete)
                 _notBefore[target.Id] = time.GetTimestamp() + (long)(Pause.TotalSeconds * time.TimestampFrequency);
@@ -92,7 +107,10 @@ internal sealed class HintDelivery(
     {
         if (partitions.Find(partition) is { } found)
             return found.Configuration;
-        return meta.Current is { } snapshot && partition.Value < snapshot.Catalog.NextRangeId && snapshot.FindRange(partition) is null
+        return
+            meta.Current is { } snapshot
+            && partition.Value < snapshot.Catalog.NextRangeId
+            && snapshot.FindRange(partition) is null
             ? null
             : throw new UnknownPartitionException();
     }

@@ -9,10 +9,16 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// The hints that this node keeps for replicas on other nodes: a log in <c>hints/</c> of its data directory, open as long as the node runs. A damaged log is deleted, and a new
-/// one begins. Comparisons then bring the lost states to their replicas. Only states that no replica acknowledged are lost, in keyspaces that let hints count.
+/// The hints that this node keeps for replicas on other nodes: a log in <c>hints/</c> of its data directory, open as
+/// long as the node runs. A damaged log is deleted, and a new one begins. Comparisons then bring the lost states to
+/// their replicas. Only states that no replica acknowledged are lost, in keyspaces that let hints count.
 /// </summary>
-internal sealed class NodeHints(NodeOptions node, NodeStorage storage, StorageOptions options, ILogger<NodeHints> logger) : ILifecycleParticipant<ISiloLifecycle>
+internal sealed class NodeHints(
+    NodeOptions node,
+    NodeStorage storage,
+    StorageOptions options,
+    ILogger<NodeHints> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
     private const string Folder = "hints";
 
@@ -26,15 +32,17 @@ internal sealed class NodeHints(NodeOptions node, NodeStorage storage, StorageOp
     public HintStore? Store => _store is { BrokenReason: null } store && storage.Clock.IsSettled ? store : null;
 
     /// <summary>Opens before the silo joins, closes after the grains are gone.</summary>
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(
-        nameof(NodeHints),
-        NodeStage.Replicas,
-        _ =>
-        {
-            TryOpen();
-            return Task.CompletedTask;
-        },
-        _ => CloseAsync());
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(
+            nameof(NodeHints),
+            NodeStage.Replicas,
+            _ =>
+            {
+                TryOpen();
+                return Task.CompletedTask;
+            },
+            _ => CloseAsync()
+        );
 
     public async Task<HintAnswer> StoreAsync(Hint hint)
     {
@@ -95,8 +103,13 @@ internal sealed class NodeHints(NodeOptions node, NodeStorage storage, StorageOp
         return Open(directory, fresh);
     }
 
-    private HintStore Open(string directory, Guid incarnation) => HintStore.Open(
-        new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit), storage.Files, storage.Clock, EventualHost.OnThreadPool);
+    private HintStore Open(string directory, Guid incarnation) =>
+        HintStore.Open(
+            new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit),
+            storage.Files,
+            storage.Clock,
+            EventualHost.OnThreadPool
+        );
 
     private void Delete(string folder, string directory)
     {

@@ -36,12 +36,16 @@ internal sealed class PartitionCare
             _hasMissed = true;
     }
 
-    /// <summary>A replica is being moved here. The others wait for it, also when it is idle, and idle replicas are not compared otherwise.</summary>
+    /// <summary>
+    /// A replica is being moved here. The others wait for it, also when it is idle, and idle replicas are not compared
+    /// otherwise.
+    /// </summary>
     public void RequestNewcomer(Guid newcomer, bool isIdle, TimeProvider time)
     {
         lock (_gate)
         {
-            _isRequested |= _newcomer != newcomer || (isIdle && _compared is { } last && time.GetElapsedTime(last) > NewcomerPause);
+            _isRequested |=
+                _newcomer != newcomer || (isIdle && _compared is { } last && time.GetElapsedTime(last) > NewcomerPause);
             if (_newcomer != newcomer)
                 _notBefore = 0;
             _newcomer = newcomer;
@@ -57,7 +61,16 @@ internal sealed class PartitionCare
         lock (_gate)
         {
             var followsMiss = _hasMissed && (_compared is not { } last || time.GetElapsedTime(last) >= MissedPause);
-            if (_isBusy || (!followsMiss && (time.GetTimestamp() < _notBefore || !(_isRequested || (open is not null && IsDue(open, options, time))))))
+            if (
+                _isBusy
+                || (
+                    !followsMiss
+                    && (
+                        time.GetTimestamp() < _notBefore
+                        || !(_isRequested || (open is not null && IsDue(open, options, time)))
+                    )
+                )
+            )
                 return false;
             _isBusy = true;
             (_isRequested, _hasMissed) = (false, false);

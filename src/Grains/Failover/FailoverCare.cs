@@ -10,8 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Failover;
 
 /// <summary>
-/// Does this node's part of forced failovers, for each replica of a replaced range: (1) it stops the replica; (2) it fills the successor, if the replica is its source;
-/// (3) it lists the lost writes; (4) it deletes the replica when the successor has its replicas. Every step can be repeated, so after a crash the node begins again at the first.
+/// Does this node's part of forced failovers, for each replica of a replaced range: (1) it stops the replica; (2) it
+/// fills the successor, if the replica is its source; (3) it lists the lost writes; (4) it deletes the replica when the
+/// successor has its replicas. Every step can be repeated, so after a crash the node begins again at the first.
 /// </summary>
 internal sealed class FailoverCare(
     NodeOptions node,
@@ -22,7 +23,8 @@ internal sealed class FailoverCare(
     NodeResolutions resolutions,
     ReplacedReplicas replicas,
     TimeProvider time,
-    ILogger<FailoverCare> logger) : BackgroundLoop
+    ILogger<FailoverCare> logger
+) : BackgroundLoop
 {
     private const int MaxFilledAtOnce = 4;
 
@@ -45,7 +47,10 @@ internal sealed class FailoverCare(
                 timer.Period = meta.Current is { Regions.Count: <= 1 } ? RoundInOneRegion : Round;
                 if (meta.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
                     continue;
-                var held = storage.Replicas.Keys.Select(range => snapshot.FindSuccession(new RangeId(range))).OfType<SuccessionRow>().ToList();
+                var held = storage
+                    .Replicas.Keys.Select(range => snapshot.FindSuccession(new RangeId(range)))
+                    .OfType<SuccessionRow>()
+                    .ToList();
                 await Task.WhenAll(held.Select(succession => StopAsync(succession.Range.Id)));
                 DropDecisions(snapshot);
                 if (filling.IsCompleted && held.FindAll(replicas.MustFill) is [_, ..] sources)
@@ -67,8 +72,9 @@ internal sealed class FailoverCare(
     }
 
     /// <summary>
-    /// A coordinator in any region may still want to send commits that the successors have lost. So each node drops all decisions that wait, as in a crash; anchors send
-    /// theirs again. It does that in two rounds, because coordinators were about to add some.
+    /// A coordinator in any region may still want to send commits that the successors have lost. So each node drops all
+    /// decisions that wait, as in a crash; anchors send theirs again. It does that in two rounds, because coordinators
+    /// were about to add some.
     /// </summary>
     private void DropDecisions(MetaSnapshot snapshot)
     {
@@ -80,10 +86,15 @@ internal sealed class FailoverCare(
         _dropped = failover.Id;
     }
 
-    private Task FillAsync(MetaSnapshot snapshot, List<SuccessionRow> sources, CancellationToken stopping) => Parallel.ForEachAsync(
-        sources,
-        new ParallelOptions { MaxDegreeOfParallelism = MaxFilledAtOnce, CancellationToken = stopping },
-        (succession, token) => new(TryAsync(succession.Failover, () => replicas.FillSuccessorAsync(snapshot, succession, token), token)));
+    private Task FillAsync(MetaSnapshot snapshot, List<SuccessionRow> sources, CancellationToken stopping) =>
+        Parallel.ForEachAsync(
+            sources,
+            new ParallelOptions { MaxDegreeOfParallelism = MaxFilledAtOnce, CancellationToken = stopping },
+            (succession, token) =>
+                new(
+                    TryAsync(succession.Failover, () => replicas.FillSuccessorAsync(snapshot, succession, token), token)
+                )
+        );
 
     private async Task ListAsync(MetaSnapshot snapshot, List<SuccessionRow> held, CancellationToken stopping)
     {
@@ -96,9 +107,21 @@ internal sealed class FailoverCare(
         }
 
         var unlisted = held.FindAll(succession => !replicas.IsListed(succession));
-        if (snapshot.Failovers.FirstOrDefault(row => row.Unlisted.Contains(node.Name, StringComparer.Ordinal) && !unlisted.Exists(old => old.Failover == row.Id)) is not { } listed)
+        if (
+            snapshot.Failovers.FirstOrDefault(row =>
+                row.Unlisted.Contains(node.Name, StringComparer.Ordinal)
+                && !unlisted.Exists(old => old.Failover == row.Id)
+            )
+            is not { } listed
+        )
             return;
-        var row = MetaChange.Put(MetaRows.FailoverKey(listed.Id), listed with { Unlisted = [.. listed.Unlisted.Where(name => name != node.Name)] });
+        var row = MetaChange.Put(
+            MetaRows.FailoverKey(listed.Id),
+            listed with
+            {
+                Unlisted = [.. listed.Unlisted.Where(name => name != node.Name)],
+            }
+        );
         await TryAsync(listed.Id, () => meta.TryChangeAsync(snapshot, snapshot.Catalog, [row], stopping), stopping);
     }
 
@@ -119,15 +142,34 @@ internal sealed class FailoverCare(
 /// <summary>Log messages of forced failovers: event ids 2560–2579.</summary>
 internal static partial class FailoverLog
 {
-    [LoggerMessage(2560, LogLevel.Warning, "failover {Failover}: {Ranges} ranges of region {Region} go on in {To}; their writes after {UpTo} are lost")]
-    public static partial void Switched(ILogger logger, string failover, int ranges, string region, string to, Timestamp upTo);
+    [LoggerMessage(
+        2560,
+        LogLevel.Warning,
+        "failover {Failover}: {Ranges} ranges of region {Region} go on in {To}; their writes after {UpTo} are lost"
+    )]
+    public static partial void Switched(
+        ILogger logger,
+        string failover,
+        int ranges,
+        string region,
+        string to,
+        Timestamp upTo
+    );
 
     [LoggerMessage(2561, LogLevel.Information, "range {Successor}: begun from the reader of range {Range} at {UpTo}")]
     public static partial void Filled(ILogger logger, RangeId successor, RangeId range, Timestamp upTo);
 
-    [LoggerMessage(2562, LogLevel.Warning, "range {Range} was failed over; its lost writes ({Writes}) are listed under /v1/conflicts?keyspace={Keyspace}")]
+    [LoggerMessage(
+        2562,
+        LogLevel.Warning,
+        "range {Range} was failed over; its lost writes ({Writes}) are listed under /v1/conflicts?keyspace={Keyspace}"
+    )]
     public static partial void Listed(ILogger logger, RangeId range, long writes, string keyspace);
 
-    [LoggerMessage(2563, LogLevel.Warning, "failover {Failover}: this node could not do its part, and tries again: {Reason}")]
+    [LoggerMessage(
+        2563,
+        LogLevel.Warning,
+        "failover {Failover}: this node could not do its part, and tries again: {Reason}"
+    )]
     public static partial void StepFailed(ILogger logger, string failover, string reason);
 }

@@ -29,7 +29,9 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
         {
             if (survey.Freezes)
                 host.Freeze(range, FreezeFor);
-            var isImported = meta.Find(range) is { } known && meta.Current?.FindKeyspace(known.Keyspace) is { Keyspace.RestoredTo.IsZero: false };
+            var isImported =
+                meta.Find(range) is { } known
+                && meta.Current?.FindKeyspace(known.Keyspace) is { Keyspace.RestoredTo.IsZero: false };
             if (await LoadAsync(range) is { } reader && RangeCut.Survey(reader, node.Name, isImported) is { } snapshots)
                 found.Add(snapshots);
         }
@@ -37,33 +39,59 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
         return [.. found];
     }
 
-    /// <summary>Walks over all versions of the ranges that have changed since the timestamp. Call it on the thread pool.</summary>
+    /// <summary>
+    /// Walks over all versions of the ranges that have changed since the timestamp. Call it on the thread pool.
+    /// </summary>
     public async Task<KnownLoss> SurveyLossAsync(LossSurvey survey)
     {
         var snapshot = meta.Current ?? await meta.RefreshAsync(CancellationToken.None);
-        var (counts, first, parts) = (new long[survey.Readers.Length], new List<LostKey>(), new HashSet<TransactionPart>());
+        var (counts, first, parts) = (
+            new long[survey.Readers.Length],
+            new List<LostKey>(),
+            new HashSet<TransactionPart>()
+        );
         foreach (var (index, range) in survey.Readers.Index())
         {
             if (await LoadAsync(range.Id) is not { } reader || snapshot.FindKeyspace(range.Keyspace) is not { } map)
-                throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has just lost its reader of range {range.Id}; try again"));
-            foreach (var (write, prepared) in LaterWrites.Find(reader.Replica, range, map.Keyspace.Partitioning, survey.After))
+                throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"node {node.Name} has just lost its reader of range {range.Id}; try again"
+                    )
+                );
+            foreach (
+                var (write, prepared) in LaterWrites.Find(
+                    reader.Replica,
+                    range,
+                    map.Keyspace.Partitioning,
+                    survey.After
+                )
+            )
             {
                 counts[index]++;
                 if (first.Count < MaxNamed)
                     first.Add(new LostKey(range.Keyspace, write.Key.ToArray(), write.Version));
                 if (!write.Transaction.IsNone && parts.Count < MaxParts)
-                    parts.Add(new TransactionPart(write.Transaction, range.Keyspace, IsLost: true, IsAnchor: prepared.IsZero));
+                    parts.Add(
+                        new TransactionPart(write.Transaction, range.Keyspace, IsLost: true, IsAnchor: prepared.IsZero)
+                    );
             }
         }
 
         var replaced = survey.Replaced.ToHashSet();
-        var kept = local.All
-            .Where(leader => leader.Range != RangeId.Meta && !replaced.Contains(leader.Range))
-            .SelectMany(leader => LaterWrites.FindKeptParts(leader.Replica, leader.Descriptor, survey, other => snapshot.FindRange(other)?.Keyspace ?? leader.Descriptor.Keyspace));
+        var kept = local
+            .All.Where(leader => leader.Range != RangeId.Meta && !replaced.Contains(leader.Range))
+            .SelectMany(leader =>
+                LaterWrites.FindKeptParts(leader.Replica, leader.Descriptor, survey, other =>
+                    snapshot.FindRange(other)?.Keyspace ?? leader.Descriptor.Keyspace
+                )
+            );
         return new KnownLoss(counts, [.. first], [.. parts.Union(kept).Take(MaxParts)]);
     }
 
-    /// <summary>Returns a replica with all that it knows to be committed in memory; null if the node has none, or a damaged one.</summary>
+    /// <summary>
+    /// Returns a replica with all that it knows to be committed in memory; null if the node has none, or a damaged one.
+    /// </summary>
     private async Task<ReplicaAcceptor?> LoadAsync(RangeId range)
     {
         if (await host.FindAsync(range) is not { } replica)
@@ -73,7 +101,8 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
             await Task.Run(replica.Load);
             return replica;
         }
-        catch (Exception exception) when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
+        catch (Exception exception)
+            when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
         {
             return null;
         }

@@ -12,25 +12,41 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Failover;
 
 /// <summary>
-/// Previews and begins forced failovers. It asks the readers how far they have come, and replaces all ranges in one write of the meta range. Each node does the rest
-/// from those rows (<see cref="FailoverCare"/>), whatever becomes of this one.
+/// Previews and begins forced failovers. It asks the readers how far they have come, and replaces all ranges in one
+/// write of the meta range. Each node does the rest from those rows (<see cref="FailoverCare"/>), whatever becomes of
+/// this one.
 /// </summary>
 internal sealed class ForcedFailover(
-    MetaCache view, MetaRequests meta, LiveNodes live, IGrainFactory grains, HybridLogicalClock clock, TimeProvider time, ILogger<ForcedFailover> logger)
+    MetaCache view,
+    MetaRequests meta,
+    LiveNodes live,
+    IGrainFactory grains,
+    HybridLogicalClock clock,
+    TimeProvider time,
+    ILogger<ForcedFailover> logger
+)
 {
     /// <summary>Torn transactions that a preview names.</summary>
     private const int MaxTorn = 1000;
 
-    /// <summary>The old home may have sent a decision to another range a little later than its last record to a reader.</summary>
+    /// <summary>
+    /// The old home may have sent a decision to another range a little later than its last record to a reader.
+    /// </summary>
     private static readonly TimeSpan DecisionLead = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the answer waits for the nodes to see the switch.</summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The switch is written only this soon after the readers were stopped. The rest of their pause is for the write, and for their nodes to see it.</summary>
+    /// <summary>
+    /// The switch is written only this soon after the readers were stopped. The rest of their pause is for the write,
+    /// and for their nodes to see it.
+    /// </summary>
     private static readonly TimeSpan MaxSurveyAge = TimeSpan.FromSeconds(5);
 
-    /// <summary>How far the timestamp must be above the GC thresholds while the old home can raise them. It covers a switch that outlasts the pause of the readers.</summary>
+    /// <summary>
+    /// How far the timestamp must be above the GC thresholds while the old home can raise them. It covers a switch that
+    /// outlasts the pause of the readers.
+    /// </summary>
     private static readonly TimeSpan GcMargin = TimeSpan.FromSeconds(20);
 
     public async Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken)
@@ -38,16 +54,31 @@ internal sealed class ForcedFailover(
         var (snapshot, plan) = await PlanAsync(request, cancellationToken);
         var choice = await SurveyAsync(plan, freezes: false, cancellationToken);
         var sources = FindSources(plan, choice, choice.Newest, request);
-        var surveys = live.Names().Where(name => !plan.IsInOldHome(name)).Union(sources.Select(source => source.Reader.Node), StringComparer.Ordinal).Select(name => (
-            Node: name,
-            Survey: new LossSurvey(
-                [.. sources.Select(source => source.Range)],
-                [.. sources.Where(source => source.Reader.Node == name).Select(source => snapshot.FindRange(source.Range)!)],
-                choice.Newest,
-                choice.Known.Add(DecisionLead)))).ToList();
-        var losses = await Task.WhenAll(surveys.Select(asked => AskAsync(asked.Node, node => node.SurveyLossAsync(asked.Survey), cancellationToken)));
+        var surveys = live.Names()
+            .Where(name => !plan.IsInOldHome(name))
+            .Union(sources.Select(source => source.Reader.Node), StringComparer.Ordinal)
+            .Select(name =>
+                (
+                    Node: name,
+                    Survey: new LossSurvey(
+                        [.. sources.Select(source => source.Range)],
+                        [
+                            .. sources
+                                .Where(source => source.Reader.Node == name)
+                                .Select(source => snapshot.FindRange(source.Range)!),
+                        ],
+                        choice.Newest,
+                        choice.Known.Add(DecisionLead)
+                    )
+                )
+            )
+            .ToList();
+        var losses = await Task.WhenAll(
+            surveys.Select(asked => AskAsync(asked.Node, node => node.SurveyLossAsync(asked.Survey), cancellationToken))
+        );
         var torn = LaterWrites.FindTorn(losses.SelectMany(loss => loss.Parts)).ToList();
-        var keyspaces = surveys.Zip(losses)
+        var keyspaces = surveys
+            .Zip(losses)
             .SelectMany(answered => answered.First.Survey.Readers.Zip(answered.Second.Counts))
             .GroupBy(range => range.First.Keyspace, range => range.Second, StringComparer.Ordinal)
             .Select(counts => new FailoverKeyspace(counts.Key, counts.Count(), counts.Sum()));
@@ -63,10 +94,15 @@ internal sealed class ForcedFailover(
                 "A write with regions=2 is on a reader's disk, but is lost too if it lies after the timestamp.",
                 .. plan.FindWarnings(sources),
                 .. torn.Count > MaxTorn ? [$"{torn.Count} transactions would be torn."] : Array.Empty<string>(),
-            ]);
+            ]
+        );
     }
 
-    public async Task<OperationView> SwitchAsync(FailoverRequest request, Timestamp upTo, CancellationToken cancellationToken)
+    public async Task<OperationView> SwitchAsync(
+        FailoverRequest request,
+        Timestamp upTo,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
@@ -74,82 +110,150 @@ internal sealed class ForcedFailover(
             if (FindDone(snapshot, request, upTo) is { } done)
                 return OperationRows.View(snapshot, done, waitingFor: null); // the same request again
             if (plan.FindFailedOverSince(upTo) is { } keyspace)
-                throw Failed(ErrorCode.PlanOutdated, $"keyspace '{keyspace}' was failed over since {upTo}. Ask for a new preview");
+                throw Failed(
+                    ErrorCode.PlanOutdated,
+                    $"keyspace '{keyspace}' was failed over since {upTo}. Ask for a new preview"
+                );
 
-            // Only a request that can succeed stops the readers. They stop so that no new GC threshold passes the timestamp.
+            // Only a request that can succeed stops the readers. They stop so that no new GC threshold passes the
+            // timestamp.
             FindConfirmedSources(plan, await SurveyAsync(plan, freezes: false, cancellationToken), upTo, request);
             var frozenAt = time.GetTimestamp();
             var choice = await SurveyAsync(plan, freezes: true, cancellationToken);
             var sources = FindConfirmedSources(plan, choice, upTo, request);
-            var operation = new OperationRow(Guid.NewGuid().ToString("N"), OperationKind.Failover, Node: null, time.GetUtcNow())
+            var operation = new OperationRow(
+                Guid.NewGuid().ToString("N"),
+                OperationKind.Failover,
+                Node: null,
+                time.GetUtcNow()
+            )
             {
                 Keyspace = request.Keyspace,
                 Warnings = [.. plan.FindWarnings(sources)],
             };
             clock.TryReceive(snapshot.Version);
-            var switchedAt = Timestamp.Later(clock.Now(), Timestamp.Later(choice.Known, snapshot.Failovers is [.., var last] ? last.SwitchedAt : default).Next);
-            var (catalog, rows) = plan.Switch(operation, sources, upTo, switchedAt, name => live.Find(name) is not null);
-            if (time.GetElapsedTime(frozenAt) > MaxSurveyAge || !await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
+            var switchedAt = Timestamp.Later(
+                clock.Now(),
+                Timestamp.Later(choice.Known, snapshot.Failovers is [.., var last] ? last.SwitchedAt : default).Next
+            );
+            var (catalog, rows) = plan.Switch(operation, sources, upTo, switchedAt, name =>
+                live.Find(name) is not null
+            );
+            if (
+                time.GetElapsedTime(frozenAt) > MaxSurveyAge
+                || !await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken)
+            )
                 continue;
             FailoverLog.Switched(logger, operation.Id, sources.Count, request.Region, request.To, upTo);
-            var refreshed = Task.WhenAll(live.Names().Select(name => grains.GetGrain<INodeGrain>(name).RefreshViewAsync()));
+            var refreshed = Task.WhenAll(
+                live.Names().Select(name => grains.GetGrain<INodeGrain>(name).RefreshViewAsync())
+            );
             refreshed.Ignore();
-            await refreshed.WaitAsync(RefreshPatience, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await refreshed
+                .WaitAsync(RefreshPatience, time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return OperationRows.View(view.Current!, operation, waitingFor: null);
         }
     }
 
-    private static OperationRow? FindDone(MetaSnapshot snapshot, FailoverRequest request, Timestamp upTo) => snapshot.Failovers
-        .Where(failover => (failover.Region, failover.To, failover.UpTo) == (request.Region, request.To, upTo))
-        .SelectMany(failover => snapshot.Operations.Where(operation => operation.Id == failover.Id && operation.Keyspace == request.Keyspace))
-        .LastOrDefault();
+    private static OperationRow? FindDone(MetaSnapshot snapshot, FailoverRequest request, Timestamp upTo) =>
+        snapshot
+            .Failovers.Where(failover =>
+                (failover.Region, failover.To, failover.UpTo) == (request.Region, request.To, upTo)
+            )
+            .SelectMany(failover =>
+                snapshot.Operations.Where(operation =>
+                    operation.Id == failover.Id && operation.Keyspace == request.Keyspace
+                )
+            )
+            .LastOrDefault();
 
     /// <exception cref="GrainDbException">No range has a reader, or one of them cannot serve the timestamp.</exception>
-    private static IReadOnlyList<ReaderSnapshots> FindSources(ForcedPlan plan, CutChoice choice, Timestamp upTo, FailoverRequest request)
+    private static IReadOnlyList<ReaderSnapshots> FindSources(
+        ForcedPlan plan,
+        CutChoice choice,
+        Timestamp upTo,
+        FailoverRequest request
+    )
     {
         if (plan.Ranges.Count == 0)
         {
             var of = request.Keyspace is null ? "" : $" of keyspace '{request.Keyspace}'";
-            throw Failed(ErrorCode.InvalidRequest, $"no strong range{of} depends on region {request.Region}, so there is nothing to fail over");
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"no strong range{of} depends on region {request.Region}, so there is nothing to fail over"
+            );
         }
 
         if (choice.Newest.IsZero)
         {
             throw Failed(
                 plan.Readers.Any() ? ErrorCode.Unavailable : ErrorCode.InvalidRequest,
-                $"none of the {plan.Ranges.Count} ranges in region {request.Region} has a reader that answers with a complete snapshot, so nothing can be failed over");
+                $"none of the {plan.Ranges.Count} ranges in region {request.Region} has a reader that "
+                    + "answers with a complete snapshot, so nothing can be failed over"
+            );
         }
 
         return choice.FindSources(upTo, plan.IsInNewHome)
-            ?? throw Failed(ErrorCode.PlanOutdated, $"the readers cannot serve {upTo}; they have the snapshots from {choice.Oldest} to {choice.Newest}. Ask for a new preview");
+            ?? throw Failed(
+                ErrorCode.PlanOutdated,
+                $"the readers cannot serve {upTo}; they have the snapshots from {choice.Oldest} to {choice.Newest}. "
+                    + "Ask for a new preview"
+            );
     }
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 
     /// <exception cref="GrainDbException">The failover would not be the one that the operator confirmed.</exception>
-    private IReadOnlyList<ReaderSnapshots> FindConfirmedSources(ForcedPlan plan, CutChoice choice, Timestamp upTo, FailoverRequest request)
+    private IReadOnlyList<ReaderSnapshots> FindConfirmedSources(
+        ForcedPlan plan,
+        CutChoice choice,
+        Timestamp upTo,
+        FailoverRequest request
+    )
     {
         if (choice.FindSources(upTo, plan.IsInNewHome) is { } found && plan.FindMissed(found) is [var first, ..] missed)
         {
-            var detail = $"{missed.Count} ranges have no reader that can serve {upTo}, such as range {first.Id} of keyspace '{first.Keyspace}'";
-            throw Failed(ErrorCode.PlanOutdated, $"{detail}. Ask for a new preview, and pass the ranges of its withoutReader in leaveOut");
+            var detail =
+                $"{missed.Count} ranges have no reader that can serve {upTo}, "
+                + $"such as range {first.Id} of keyspace '{first.Keyspace}'";
+            throw Failed(
+                ErrorCode.PlanOutdated,
+                $"{detail}. Ask for a new preview, and pass the ranges of its withoutReader in leaveOut"
+            );
         }
 
         var sources = FindSources(plan, choice, upTo, request);
         return live.Names().Any(plan.IsInOldHome) && sources.Any(source => source.Oldest.Add(GcMargin) > upTo)
-            ? throw Failed(ErrorCode.PlanOutdated, $"region {request.Region} answers, and may soon collect the versions at {upTo}. Ask for a new preview, or stop its nodes")
+            ? throw Failed(
+                ErrorCode.PlanOutdated,
+                $"region {request.Region} answers, and may soon collect the versions at {upTo}. "
+                    + "Ask for a new preview, or stop its nodes"
+            )
             : sources;
     }
 
     private IEnumerable<string> WarnOfOldHome(ForcedPlan plan, FailoverRequest request) =>
-        live.Names().Any(plan.IsInOldHome) ? [
-            $"Region {request.Region} answers, and its writes after the timestamp would be lost. A planned failover loses nothing.",
-            $"Until you confirm, {request.Region} goes on committing transactions with other homes. They would be torn, and this preview cannot name them.",
-        ]
-        : plan.MayStillServe ? [$"If region {request.Region} is only cut off, it goes on taking writes until it learns of the failover. They are lost too, and listed when it is back."]
+        live.Names().Any(plan.IsInOldHome)
+            ?
+            [
+                $"Region {request.Region} answers, and its writes after the timestamp would be lost. "
+                    + "A planned failover loses nothing.",
+                $"Until you confirm, {request.Region} goes on committing transactions with other homes. "
+                    + "They would be torn, and this preview cannot name them.",
+            ]
+        : plan.MayStillServe
+            ?
+            [
+                $"If region {request.Region} is only cut off, it goes on taking writes until it learns of "
+                    + "the failover. They are lost too, and listed when it is back.",
+            ]
         : [];
 
-    private async Task<(MetaSnapshot Snapshot, ForcedPlan Plan)> PlanAsync(FailoverRequest request, CancellationToken cancellationToken)
+    private async Task<(MetaSnapshot Snapshot, ForcedPlan Plan)> PlanAsync(
+        FailoverRequest request,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -163,17 +267,32 @@ internal sealed class ForcedFailover(
         }
     }
 
-    /// <summary>A node that is down has no readers. One that is up must answer, so that no range is left out by chance.</summary>
+    /// <summary>
+    /// A node that is down has no readers. One that is up must answer, so that no range is left out by chance.
+    /// </summary>
     private async Task<CutChoice> SurveyAsync(ForcedPlan plan, bool freezes, CancellationToken cancellationToken)
     {
         var readers = plan.Readers.Where(found => live.Find(found.Reader.Node) is not null).ToHashSet();
-        var answers = await Task.WhenAll(readers
-            .GroupBy(found => found.Reader.Node, found => found.Range, StringComparer.Ordinal)
-            .Select(ranges => AskAsync(ranges.Key, node => node.SurveyReadersAsync(new ReaderSurvey([.. ranges], freezes)), cancellationToken)));
-        return new CutChoice([.. answers.SelectMany(answer => answer).Where(found => readers.Contains((found.Range, found.Reader)))]);
+        var answers = await Task.WhenAll(
+            readers
+                .GroupBy(found => found.Reader.Node, found => found.Range, StringComparer.Ordinal)
+                .Select(ranges =>
+                    AskAsync(
+                        ranges.Key,
+                        node => node.SurveyReadersAsync(new ReaderSurvey([.. ranges], freezes)),
+                        cancellationToken
+                    )
+                )
+        );
+        return new CutChoice([
+            .. answers.SelectMany(answer => answer).Where(found => readers.Contains((found.Range, found.Reader))),
+        ]);
     }
 
-    private Task<T> AskAsync<T>(string name, Func<INodeGrain, Task<T>> ask, CancellationToken cancellationToken) => ask(grains.GetGrain<INodeGrain>(name))
-        .WaitAsync(cancellationToken)
-        .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, $"node {name} did not tell what its replicas have; try again"));
+    private Task<T> AskAsync<T>(string name, Func<INodeGrain, Task<T>> ask, CancellationToken cancellationToken) =>
+        ask(grains.GetGrain<INodeGrain>(name))
+            .WaitAsync(cancellationToken)
+            .OrThrowAsync(
+                Failure.NotApplied(ErrorCode.Unavailable, $"node {name} did not tell what its replicas have; try again")
+            );
 }

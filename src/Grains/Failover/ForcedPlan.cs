@@ -9,7 +9,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Failover;
 
-/// <summary>Decides from one view of the meta range which ranges a forced failover replaces, and which rows do that. Pure.</summary>
+/// <summary>
+/// Decides from one view of the meta range which ranges a forced failover replaces, and which rows do that. Pure.
+/// </summary>
 internal sealed class ForcedPlan
 {
     /// <summary>Each range changes four rows, and one write of the meta range has at most 10 000.</summary>
@@ -32,19 +34,43 @@ internal sealed class ForcedPlan
         _leftOut = [.. request.LeaveOut ?? []];
         if (WhyNot() is { } refusal)
             throw new GrainDbException(refusal);
-        _stranded = [.. snapshot.Ranges.Where(range => snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong } && IsStranded(range)).OrderBy(range => range.Id.Value)];
+        _stranded =
+        [
+            .. snapshot
+                .Ranges.Where(range =>
+                    snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
+                    && IsStranded(range)
+                )
+                .OrderBy(range => range.Id.Value),
+        ];
         Ranges = [.. _stranded.Where(range => request.Keyspace is null || range.Keyspace == request.Keyspace)];
         if (Ranges.Count > MaxRanges)
-            throw new GrainDbException(Invalid($"{Ranges.Count} ranges are at home in {request.Region}, and one failover takes {MaxRanges}; name one keyspace at a time"));
+            throw new GrainDbException(
+                Invalid(
+                    $"{Ranges.Count} ranges are at home in {request.Region}, and one failover takes {MaxRanges}; "
+                        + "name one keyspace at a time"
+                )
+            );
     }
 
     /// <summary>The ranges that the operator wants to fail over.</summary>
     public IReadOnlyList<RangeDescriptor> Ranges { get; }
 
-    /// <summary>Readers from which successors may begin. A range in a split has none: only its own replicas can fill those of its other part.</summary>
-    public IEnumerable<(RangeId Range, ReplicaDescriptor Reader)> Readers => Ranges
-        .Where(range => !_leftOut.Contains(range.Id.Value) && _snapshot.FindSplit(range.Id) is null && _snapshot.FindSplitInto(range.Id) is null)
-        .SelectMany(range => (range.Readers ?? []).Where(reader => !IsInOldHome(reader.Node)), (range, reader) => (range.Id, reader));
+    /// <summary>
+    /// Readers from which successors may begin. A range in a split has none: only its own replicas can fill those of
+    /// its other part.
+    /// </summary>
+    public IEnumerable<(RangeId Range, ReplicaDescriptor Reader)> Readers =>
+        Ranges
+            .Where(range =>
+                !_leftOut.Contains(range.Id.Value)
+                && _snapshot.FindSplit(range.Id) is null
+                && _snapshot.FindSplitInto(range.Id) is null
+            )
+            .SelectMany(
+                range => (range.Readers ?? []).Where(reader => !IsInOldHome(reader.Node)),
+                (range, reader) => (range.Id, reader)
+            );
 
     /// <summary>Whether the region still has nodes. No other region can tell whether they run.</summary>
     public bool MayStillServe => _snapshot.Members.Any(member => member.Region == _request.Region);
@@ -54,22 +80,41 @@ internal sealed class ForcedPlan
     public bool IsInOldHome(string node) => _snapshot.RegionOf(node) == _request.Region;
 
     /// <summary>The ranges that stay as they are, because they have no source.</summary>
-    public IReadOnlyList<RangeDescriptor> FindLeft(IEnumerable<ReaderSnapshots> sources) => [.. Ranges.ExceptBy(sources.Select(source => source.Range), range => range.Id)];
-
-    /// <summary>The ranges without a source that the operator has not agreed to leave out. One that is not meant to have a reader needs no agreement.</summary>
-    public IReadOnlyList<RangeDescriptor> FindMissed(IEnumerable<ReaderSnapshots> sources) => [.. FindLeft(sources).Where(range => !_leftOut.Contains(range.Id.Value) && ShouldHaveReader(range))];
+    public IReadOnlyList<RangeDescriptor> FindLeft(IEnumerable<ReaderSnapshots> sources) =>
+        [.. Ranges.ExceptBy(sources.Select(source => source.Range), range => range.Id)];
 
     /// <summary>
-    /// Returns a keyspace for which the timestamp belongs to the time before its last failover; null if there is none. A range that this failover left out may have nothing
-    /// newer, so it is refused only the timestamp that was already used.
+    /// The ranges without a source that the operator has not agreed to leave out. One that is not meant to have a
+    /// reader needs no agreement.
+    /// </summary>
+    public IReadOnlyList<RangeDescriptor> FindMissed(IEnumerable<ReaderSnapshots> sources) =>
+        [.. FindLeft(sources).Where(range => !_leftOut.Contains(range.Id.Value) && ShouldHaveReader(range))];
+
+    /// <summary>
+    /// Returns a keyspace for which the timestamp belongs to the time before its last failover; null if there is none.
+    /// A range that this failover left out may have nothing newer, so it is refused only the timestamp that was already
+    /// used.
     /// </summary>
     public string? FindFailedOverSince(Timestamp upTo)
     {
-        var firstIds = _snapshot.Successions
-            .GroupBy(succession => succession.Failover, succession => succession.Successor.Value, StringComparer.Ordinal)
+        var firstIds = _snapshot
+            .Successions.GroupBy(
+                succession => succession.Failover,
+                succession => succession.Successor.Value,
+                StringComparer.Ordinal
+            )
             .ToDictionary(ids => ids.Key, ids => ids.Min(), StringComparer.Ordinal);
-        return Ranges.FirstOrDefault(range => !_leftOut.Contains(range.Id.Value) && _snapshot.FindKeyspace(range.Keyspace)!.Failovers
-            .Any(failover => upTo == failover.UpTo || (upTo <= failover.SwitchedAt && range.Id.Value >= firstIds.GetValueOrDefault(failover.Id))))?.Keyspace;
+        return Ranges
+            .FirstOrDefault(range =>
+                !_leftOut.Contains(range.Id.Value)
+                && _snapshot
+                    .FindKeyspace(range.Keyspace)!
+                    .Failovers.Any(failover =>
+                        upTo == failover.UpTo
+                        || (upTo <= failover.SwitchedAt && range.Id.Value >= firstIds.GetValueOrDefault(failover.Id))
+                    )
+            )
+            ?.Keyspace;
     }
 
     /// <summary>Tells what the failover leaves undone.</summary>
@@ -77,20 +122,33 @@ internal sealed class ForcedPlan
     {
         if (FindLeft(sources) is [_, ..] left)
         {
-            yield return $"Ranges that are being split, are in leaveOut, or have no reader that can serve the timestamp, are not failed over. They are unavailable until {_request.Region} "
-                + $"is back: {left.Count} of {Name(left)}.";
+            yield return "Ranges that are being split, are in leaveOut, "
+                + "or have no reader that can serve the timestamp, are not failed over. "
+                + $"They are unavailable until {_request.Region} is back: {left.Count} of {Name(left)}.";
         }
 
         if (_stranded.Count > sources.Count)
         {
-            yield return $"Transactions between the failed-over ranges and those that stay in {_request.Region} can be torn. The list of torn transactions cannot name them.";
-            yield return $"Keys in other homes stay locked until {_request.Region} is back, if a range that stays there decides their open transaction.";
+            yield return $"Transactions between the failed-over ranges and those that stay in {_request.Region} "
+                + "can be torn. The list of torn transactions cannot name them.";
+            yield return $"Keys in other homes stay locked until {_request.Region} is back, "
+                + "if a range that stays there decides their open transaction.";
         }
 
-        var eventual = _snapshot.Ranges.Where(range => _snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual } && range.Nodes.All(IsInOldHome)).ToList();
+        var eventual = _snapshot
+            .Ranges.Where(range =>
+                _snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual }
+                && range.Nodes.All(IsInOldHome)
+            )
+            .ToList();
         if (_request.Keyspace is null && eventual.Count > 0)
-            yield return $"Eventual keyspaces that are only in {_request.Region} are unavailable until it is back: {Name(eventual)}.";
-        if (sources.Any(source => _snapshot.FindRange(source.Range)!.Keyspace.StartsWith(SystemKeyspaces.Sagas, StringComparison.Ordinal)))
+            yield return $"Eventual keyspaces that are only in {_request.Region} are unavailable until it is back: "
+                + $"{Name(eventual)}.";
+        if (
+            sources.Any(source =>
+                _snapshot.FindRange(source.Range)!.Keyspace.StartsWith(SystemKeyspaces.Sagas, StringComparison.Ordinal)
+            )
+        )
             yield return "Sagas that were under way wait for an operator.";
     }
 
@@ -100,27 +158,61 @@ internal sealed class ForcedPlan
     /// <param name="upTo">The timestamp of the cut.</param>
     /// <param name="switchedAt">The successors begin above it.</param>
     /// <param name="isLive">Whether a node is up.</param>
-    public (CatalogRow Catalog, List<MetaChange> Rows) Switch(OperationRow operation, IReadOnlyList<ReaderSnapshots> sources, Timestamp upTo, Timestamp switchedAt, Func<string, bool> isLive)
+    public (CatalogRow Catalog, List<MetaChange> Rows) Switch(
+        OperationRow operation,
+        IReadOnlyList<ReaderSnapshots> sources,
+        Timestamp upTo,
+        Timestamp switchedAt,
+        Func<string, bool> isLive
+    )
     {
         var replaced = sources.Select(source => _snapshot.FindRange(source.Range)!).ToList();
         string[] keyspaces = [.. replaced.Select(range => range.Keyspace).Distinct(StringComparer.Ordinal)];
-        string[] holders = [.. replaced.SelectMany(range => range.Replicas.Concat(range.Readers ?? [])).Select(replica => replica.Node).Distinct(StringComparer.Ordinal)];
+        string[] holders =
+        [
+            .. replaced
+                .SelectMany(range => range.Replicas.Concat(range.Readers ?? []))
+                .Select(replica => replica.Node)
+                .Distinct(StringComparer.Ordinal),
+        ];
         List<MetaChange> rows =
         [
-            MetaChange.Put(MetaRows.FailoverKey(operation.Id), new FailoverRow(operation.Id, _request.Region, _request.To, upTo, switchedAt, keyspaces, holders)),
+            MetaChange.Put(
+                MetaRows.FailoverKey(operation.Id),
+                new FailoverRow(operation.Id, _request.Region, _request.To, upTo, switchedAt, keyspaces, holders)
+            ),
             MetaChange.Put(MetaRows.OperationKey(operation.Id), operation),
             .. OperationRow.ForgetOld(_snapshot),
-            .. keyspaces.Select(name => MetaChange.Put(Rehome(_snapshot.FindKeyspace(name)!.Keyspace, switchedAt), KeyspaceState.Active)),
+            .. keyspaces.Select(name =>
+                MetaChange.Put(Rehome(_snapshot.FindKeyspace(name)!.Keyspace, switchedAt), KeyspaceState.Active)
+            ),
         ];
         var next = _snapshot.Catalog.NextRangeId;
         foreach (var (source, range) in sources.Zip(replaced))
         {
             var first = new ReplicaDescriptor(source.Reader.Node, Guid.NewGuid());
-            var successor = new RangeDescriptor(new RangeId(next++), range.Keyspace, range.Start, range.End, Generation: 1, [first]);
+            var successor = new RangeDescriptor(
+                new RangeId(next++),
+                range.Keyspace,
+                range.Start,
+                range.End,
+                Generation: 1,
+                [first]
+            );
             rows.Add(MetaChange.Delete(MetaRows.RangeKey(range.Id)));
-            rows.Add(MetaChange.Put(MetaRows.SuccessionKey(range.Id), new SuccessionRow(range, operation.Id, successor.Id, source.Reader, source.Applied, first.Id)));
+            rows.Add(
+                MetaChange.Put(
+                    MetaRows.SuccessionKey(range.Id),
+                    new SuccessionRow(range, operation.Id, successor.Id, source.Reader, source.Applied, first.Id)
+                )
+            );
             rows.Add(MetaChange.Put(MetaRows.RangeKey(successor.Id), successor));
-            rows.Add(MetaChange.Put(MetaRows.MoveKey(successor.Id), new MoveRow(successor.Id, operation.Id, TargetOf(successor, isLive)) { Source = [first.Node] }));
+            rows.Add(
+                MetaChange.Put(
+                    MetaRows.MoveKey(successor.Id),
+                    new MoveRow(successor.Id, operation.Id, TargetOf(successor, isLive)) { Source = [first.Node] }
+                )
+            );
         }
 
         return (_snapshot.Catalog with { NextRangeId = next }, rows);
@@ -128,7 +220,11 @@ internal sealed class ForcedPlan
 
     private static string Name(IEnumerable<RangeDescriptor> ranges)
     {
-        var names = ranges.Select(range => range.Keyspace).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
+        var names = ranges
+            .Select(range => range.Keyspace)
+            .Distinct(StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? ", …" : "");
     }
 
@@ -138,32 +234,58 @@ internal sealed class ForcedPlan
     {
         var (region, to, keyspace) = _request;
         if (!_snapshot.Regions.Contains(region, StringComparer.Ordinal))
-            return Failure.NotApplied(ErrorCode.RegionNotFound, $"there is no such region; the database has {string.Join(", ", _snapshot.Regions)}");
+            return Failure.NotApplied(
+                ErrorCode.RegionNotFound,
+                $"there is no such region; the database has {string.Join(", ", _snapshot.Regions)}"
+            );
         if (to == region || !_snapshot.Rings.ContainsKey(to))
-            return Invalid($"to must be another region that holds data; these do: {string.Join(", ", _snapshot.Regions.Where(_snapshot.Rings.ContainsKey))}");
+            return Invalid(
+                "to must be another region that holds data; these do: "
+                    + $"{string.Join(", ", _snapshot.Regions.Where(_snapshot.Rings.ContainsKey))}"
+            );
         if (keyspace is not null && _snapshot.FindActive(keyspace) is null)
             return Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         if (IsStranded(_snapshot.FindRange(RangeId.Meta)!))
-            return Invalid($"region {region} cannot be failed over by force: the meta range has no majority without it. That needs a third region or a witness, added while {region} answers");
-        return _snapshot.AllNodesKnow(NodeRow.KnowsRegions) ? null : Failure.NotApplied(ErrorCode.Unavailable, "a node runs an earlier version, which does not know failovers; upgrade it first");
+            return Invalid(
+                $"region {region} cannot be failed over by force: the meta range has no majority without it. "
+                    + $"That needs a third region or a witness, added while {region} answers"
+            );
+        return _snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+            ? null
+            : Failure.NotApplied(
+                ErrorCode.Unavailable,
+                "a node runs an earlier version, which does not know failovers; upgrade it first"
+            );
     }
 
     private bool ShouldHaveReader(RangeDescriptor range) =>
-        (range.Readers ?? []).Any(reader => !IsInOldHome(reader.Node)) || (_snapshot.RuleOf(range) is { } rule && rule.Readers.Any(region => region != _request.Region));
+        (range.Readers ?? []).Any(reader => !IsInOldHome(reader.Node))
+        || (_snapshot.RuleOf(range) is { } rule && rule.Readers.Any(region => region != _request.Region));
 
-    private bool IsStranded(RangeDescriptor range) => range.Nodes.Count(node => !IsInOldHome(node)) <= range.Replicas.Length / 2;
+    private bool IsStranded(RangeDescriptor range) =>
+        range.Nodes.Count(node => !IsInOldHome(node)) <= range.Replicas.Length / 2;
 
     /// <summary>The old home becomes a reader.</summary>
     private KeyspaceDescriptor Rehome(KeyspaceDescriptor keyspace, Timestamp switchedAt)
     {
-        HomeRule Move(HomeRule rule) => rule.Home == _request.Region && rule.Survive == Survival.Node
-            ? rule with { Home = _request.To, Readers = [.. rule.Readers.Where(reader => reader != _request.To), _request.Region] }
-            : rule;
+        HomeRule Move(HomeRule rule) =>
+            rule.Home == _request.Region && rule.Survive == Survival.Node
+                ? rule with
+                {
+                    Home = _request.To,
+                    Readers = [.. rule.Readers.Where(reader => reader != _request.To), _request.Region],
+                }
+                : rule;
         var regions = keyspace.Regions ?? new KeyspaceRegions { Home = _request.Region };
         var rest = Move(new HomeRule("", regions.Home!) { Survive = regions.Survive, Readers = regions.Readers });
         return keyspace with
         {
-            Regions = regions with { Home = rest.Home, Readers = rest.Readers, Rules = [.. regions.Rules.Select(Move)] },
+            Regions = regions with
+            {
+                Home = rest.Home,
+                Readers = rest.Readers,
+                Rules = [.. regions.Rules.Select(Move)],
+            },
             FailedOverAt = switchedAt,
             Generation = keyspace.Generation + 1,
         };
@@ -173,7 +295,15 @@ internal sealed class ForcedPlan
     private string[] TargetOf(RangeDescriptor successor, Func<string, bool> isLive)
     {
         var (keyspace, ring) = (_snapshot.FindKeyspace(successor.Keyspace)!.Keyspace, _snapshot.Rings[_request.To]);
-        var nodes = ring.GetNodes(RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, successor.Start), ring.Nodes.Count);
-        return [.. nodes.OrderByDescending(name => (isLive(name), successor.On(name) is not null)).Take(keyspace.ReplicationFactor)];
+        var nodes = ring.GetNodes(
+            RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, successor.Start),
+            ring.Nodes.Count
+        );
+        return
+        [
+            .. nodes
+                .OrderByDescending(name => (isLive(name), successor.On(name) is not null))
+                .Take(keyspace.ReplicationFactor),
+        ];
     }
 }

@@ -17,16 +17,25 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Failover;
 
 /// <summary>
-/// Lost writes as rows of <see cref="SystemKeyspaces.Lost"/>, which the first of them creates. All replicas give a write the same keys, so it is listed once. Its value
-/// has a row of its own, because it may be as large as a row can be. Keys, big-endian:
+/// Lost writes as rows of <see cref="SystemKeyspaces.Lost"/>, which the first of them creates. All replicas give a
+/// write the same keys, so it is listed once. Its value has a row of its own, because it may be as large as a row can
+/// be. Keys, big-endian:
 /// <code>
 /// keyspace | u8 0 | u64 its creation | u64 inverted timestamp of the intent, or else of the version | 16 bytes SHA-256 of the key | u8 kind
 /// kind: 0 a version, as JSON; 1 its value; 2 an intent, as JSON; 3 its value. A version hides its intent.
 /// </code>
 /// </summary>
-internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, KeyspaceCatalog keyspaces, SystemTransactions transactions, IKeyValueStore keys, TimeProvider time)
+internal sealed class LostWriteStore(
+    MetaCache meta,
+    MetaRequests requests,
+    KeyspaceCatalog keyspaces,
+    SystemTransactions transactions,
+    IKeyValueStore keys,
+    TimeProvider time
+)
 {
-    private const byte VersionKind = 0, IntentKind = 2;
+    private const byte VersionKind = 0,
+        IntentKind = 2;
     private const int RowsPerWrite = 4;
     private const int MaxBatchRows = 1000;
     private const int MaxBatchBytes = 1024 * 1024;
@@ -37,7 +46,12 @@ internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, Keys
     /// <summary>Stores lost writes durably.</summary>
     /// <returns>Their number.</returns>
     /// <exception cref="GrainDbException">Some may not be stored.</exception>
-    public async Task<long> AddAsync(FailoverRow failover, KeyspaceDescriptor keyspace, IEnumerable<LaterWrite> writes, CancellationToken cancellationToken)
+    public async Task<long> AddAsync(
+        FailoverRow failover,
+        KeyspaceDescriptor keyspace,
+        IEnumerable<LaterWrite> writes,
+        CancellationToken cancellationToken
+    )
     {
         var (batch, bytes, count) = (new List<TransactWrite>(), 0, 0L);
         foreach (var row in writes.SelectMany(write => RowsOf(failover, keyspace, write)))
@@ -59,28 +73,55 @@ internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, Keys
     }
 
     /// <inheritdoc cref="IFailover.ListLostAsync"/>
-    public async Task<LostWritePage> ListAsync(string keyspace, ReadOnlyMemory<byte> after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<LostWritePage> ListAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         // An old view may lack a failover, and the list would look complete.
         var budget = new TimeBudget(time, timeout);
-        if (meta.Current is not { Regions.Count: <= 1 } && !await requests.TryRefreshAsync(budget.Left, cancellationToken))
-            throw new GrainDbException(meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not tell whether the keyspace was failed over; try again"));
+        if (
+            meta.Current is not { Regions.Count: <= 1 }
+            && !await requests.TryRefreshAsync(budget.Left, cancellationToken)
+        )
+            throw new GrainDbException(
+                meta.WhyCutOff
+                    ?? Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        "the meta range did not tell whether the keyspace was failed over; try again"
+                    )
+            );
 
         // The view comes before the rows: a node that it does not miss has stored all of its writes.
         if (meta.Current is not { } snapshot || snapshot.FindActive(keyspace) is not { Failovers.Count: > 0 } map)
             return new([], Next: null, []);
-        var missing = map.Failovers.SelectMany(failover => failover.Unlisted).Where(name => snapshot.FindNode(name) is { State: not NodeState.Removed });
+        var missing = map
+            .Failovers.SelectMany(failover => failover.Unlisted)
+            .Where(name => snapshot.FindNode(name) is { State: not NodeState.Removed });
         var prefix = PrefixOf(map.Keyspace);
         byte[] start = after.IsEmpty ? prefix : [.. prefix, .. after.Span, byte.MaxValue];
-        var query = new ScanQuery(start, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, Math.Min(KeyLimits.MaxScanLimit, RowsPerWrite * (limit + 1)), false, false, null);
+        var query = new ScanQuery(
+            start,
+            ScanQuery.EndOfPrefix(prefix),
+            Timestamp.Zero,
+            Math.Min(KeyLimits.MaxScanLimit, RowsPerWrite * (limit + 1)),
+            false,
+            false,
+            null
+        );
         var (found, hasMore) = await ScanAsync(query, limit, budget, cancellationToken);
         return new(
             [.. found.Select(Decode)],
             hasMore ? found[^1][0].Key[prefix.Length..^1].ToArray() : null,
-            [.. missing.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)]);
+            [.. missing.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)]
+        );
     }
 
-    private static byte[] PrefixOf(KeyspaceDescriptor keyspace) => [.. Encoding.UTF8.GetBytes(keyspace.Name), 0, .. BigEndian(keyspace.CreatedAt.Value)];
+    private static byte[] PrefixOf(KeyspaceDescriptor keyspace) =>
+        [.. Encoding.UTF8.GetBytes(keyspace.Name), 0, .. BigEndian(keyspace.CreatedAt.Value)];
 
     private static byte[] BigEndian(ulong value)
     {
@@ -93,31 +134,55 @@ internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, Keys
     private static IEnumerable<KeyWrite> RowsOf(FailoverRow failover, KeyspaceDescriptor keyspace, LaterWrite later)
     {
         var write = later.Write;
-        byte[] key = [.. PrefixOf(keyspace), .. BigEndian(~later.Logged.Value), .. SHA256.HashData(write.Key.Span)[..(LostWritePage.PositionBytes - sizeof(ulong))]];
+        byte[] key =
+        [
+            .. PrefixOf(keyspace),
+            .. BigEndian(~later.Logged.Value),
+            .. SHA256.HashData(write.Key.Span)[..(LostWritePage.PositionBytes - sizeof(ulong))],
+        ];
         var kind = write.IsUndecided ? IntentKind : VersionKind;
-        var description = new Description(write.Key.ToArray(), write.Version.Value, write.Deleted, write.Transaction.ToString(), failover.Id);
+        var description = new Description(
+            write.Key.ToArray(),
+            write.Version.Value,
+            write.Deleted,
+            write.Transaction.ToString(),
+            failover.Id
+        );
         if (!write.Deleted)
             yield return Put([.. key, (byte)(kind + 1)], write.Value, write.ContentType);
-        yield return Put([.. key, kind], JsonSerializer.SerializeToUtf8Bytes(description, JsonSerializerOptions.Web), MetaRows.ContentType);
+        yield return Put(
+            [.. key, kind],
+            JsonSerializer.SerializeToUtf8Bytes(description, JsonSerializerOptions.Web),
+            MetaRows.ContentType
+        );
 
-        static KeyWrite Put(byte[] key, ReadOnlyMemory<byte> value, string contentType) => new(key, WriteKind.Put, value, contentType, WriteCondition.None, Retention);
+        static KeyWrite Put(byte[] key, ReadOnlyMemory<byte> value, string contentType) =>
+            new(key, WriteKind.Put, value, contentType, WriteCondition.None, Retention);
     }
 
     private static LostWrite Decode(List<ScanItem> rows)
     {
         var description = JsonSerializer.Deserialize<Description>(rows[0].Value.Span, JsonSerializerOptions.Web)!;
         var kind = rows[0].Key.Span[^1];
-        var (contentType, value) = rows.Count > 1 && rows[1].Key.Span[^1] == kind + 1 ? (rows[1].ContentType, rows[1].Value) : ("", default);
+        var (contentType, value) =
+            rows.Count > 1 && rows[1].Key.Span[^1] == kind + 1 ? (rows[1].ContentType, rows[1].Value) : ("", default);
         return new(description.Key, new(description.Version), description.Deleted, contentType, value)
         {
-            Transaction = TransactionId.TryParse(description.Transaction, out var transaction) ? transaction : TransactionId.None,
+            Transaction = TransactionId.TryParse(description.Transaction, out var transaction)
+                ? transaction
+                : TransactionId.None,
             IsUndecided = kind == IntentKind,
             Failover = description.Failover,
         };
     }
 
     /// <summary>Returns the rows of each write, and whether more writes follow.</summary>
-    private async Task<(List<List<ScanItem>> Found, bool HasMore)> ScanAsync(ScanQuery query, int limit, TimeBudget budget, CancellationToken cancellationToken)
+    private async Task<(List<List<ScanItem>> Found, bool HasMore)> ScanAsync(
+        ScanQuery query,
+        int limit,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var (found, bytes) = (new List<List<ScanItem>>(), 0L);
         do
@@ -137,18 +202,33 @@ internal sealed class LostWriteStore(MetaCache meta, MetaRequests requests, Keys
             }
 
             query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        }
-        while (query.ResumeKey is not null);
+        } while (query.ResumeKey is not null);
         return (found, false);
     }
 
     private async Task StoreAsync(FailoverRow failover, List<TransactWrite> rows, CancellationToken cancellationToken)
     {
-        // It gets readers like the other system keyspaces, so it is failed over with its home. The home of an earlier failover may be lost by now.
+        // It gets readers like the other system keyspaces, so it is failed over with its home. The home of an earlier
+        // failover may be lost by now.
         var home = meta.Current is { Failovers: [.., var newest] } ? newest.To : failover.To;
-        if (meta.Current?.FindKeyspace(SystemKeyspaces.Lost) is var known && known is not { State: KeyspaceState.Active })
-            await keyspaces.EnsureAsync(known?.Keyspace ?? SystemKeyspaces.LostKeyspace with { Regions = new() { Home = home } }, cancellationToken);
-        if ((await transactions.TransactAsync(new TransactRequest { Writes = [.. rows] }, Patience, cancellationToken)).Failure is { } failure)
+        if (
+            meta.Current?.FindKeyspace(SystemKeyspaces.Lost) is var known
+            && known is not { State: KeyspaceState.Active }
+        )
+            await keyspaces.EnsureAsync(
+                known?.Keyspace ?? SystemKeyspaces.LostKeyspace with { Regions = new() { Home = home } },
+                cancellationToken
+            );
+        if (
+            (
+                await transactions.TransactAsync(
+                    new TransactRequest { Writes = [.. rows] },
+                    Patience,
+                    cancellationToken
+                )
+            ).Failure is
+            { } failure
+        )
             throw new GrainDbException(failure);
     }
 

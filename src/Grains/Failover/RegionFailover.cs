@@ -11,11 +11,20 @@ internal sealed class RegionFailover(PlannedFailover planned, ForcedFailover for
     public Task<OperationView> BeginPlannedAsync(FailoverRequest request, CancellationToken cancellationToken) =>
         planned.BeginAsync(request.Region, request.To, request.Keyspace, cancellationToken);
 
-    public Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken) => forced.PreviewAsync(request, cancellationToken);
+    public Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken) =>
+        forced.PreviewAsync(request, cancellationToken);
 
-    public Task<OperationView> ForceAsync(FailoverRequest request, Timestamp acceptLossAfter, CancellationToken cancellationToken) =>
-        forced.SwitchAsync(request, acceptLossAfter, cancellationToken);
+    public Task<OperationView> ForceAsync(
+        FailoverRequest request,
+        Timestamp acceptLossAfter,
+        CancellationToken cancellationToken
+    ) => forced.SwitchAsync(request, acceptLossAfter, cancellationToken);
 
-    public Task<LostWritePage> ListLostAsync(string keyspace, ReadOnlyMemory<byte> after, int limit, TimeSpan timeout, CancellationToken cancellationToken) =>
-        lost.ListAsync(keyspace, after, limit, timeout, cancellationToken);
+    public Task<LostWritePage> ListLostAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => lost.ListAsync(keyspace, after, limit, timeout, cancellationToken);
 }

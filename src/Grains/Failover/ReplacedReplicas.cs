@@ -13,36 +13,66 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Failover;
 
-/// <summary>The last uses of a replica whose range was failed over. The caller has stopped the replica. They block, so call them on the thread pool.</summary>
-internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, ReplicaHost host, LeaderRoutes routes, LostWriteStore lost, ILogger<ReplacedReplicas> logger)
+/// <summary>
+/// The last uses of a replica whose range was failed over. The caller has stopped the replica. They block, so call them
+/// on the thread pool.
+/// </summary>
+internal sealed class ReplacedReplicas(
+    NodeOptions node,
+    NodeStorage storage,
+    ReplicaHost host,
+    LeaderRoutes routes,
+    LostWriteStore lost,
+    ILogger<ReplacedReplicas> logger
+)
 {
     private readonly ConcurrentDictionary<RangeId, bool> _filled = new();
     private readonly ConcurrentDictionary<RangeId, bool> _listed = new();
 
-    /// <summary>Whether the old replicas may be the only complete copies: the range that took their place does not have its replicas yet.</summary>
+    /// <summary>
+    /// Whether the old replicas may be the only complete copies: the range that took their place does not have its
+    /// replicas yet.
+    /// </summary>
     public static bool MustKeep(MetaSnapshot snapshot, RangeId range) =>
-        snapshot.FindHeir(range) is { } heir && snapshot.FindActive(heir.Keyspace) is not null && snapshot.FindMove(heir.Id) is { IsReached: false };
+        snapshot.FindHeir(range) is { } heir
+        && snapshot.FindActive(heir.Keyspace) is not null
+        && snapshot.FindMove(heir.Id) is { IsReached: false };
 
     /// <summary>Whether this node has stored the lost writes of its replica since it started.</summary>
     public bool IsListed(SuccessionRow succession) => _listed.ContainsKey(succession.Range.Id);
 
     /// <summary>Whether the successor may still need this node's replica.</summary>
-    public bool MustFill(SuccessionRow succession) => storage.FindReplica(succession.Range.Id)?.Id == succession.Source.Id && !_filled.ContainsKey(succession.Range.Id);
+    public bool MustFill(SuccessionRow succession) =>
+        storage.FindReplica(succession.Range.Id)?.Id == succession.Source.Id
+        && !_filled.ContainsKey(succession.Range.Id);
 
-    public async Task FillSuccessorAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
+    public async Task FillSuccessorAsync(
+        MetaSnapshot snapshot,
+        SuccessionRow succession,
+        CancellationToken cancellationToken
+    )
     {
         // A successor without its first voter was led, so it was filled.
         var first = new ReplicaDescriptor(node.Name, succession.First);
         if (snapshot.FindRange(succession.Successor)?.On(node.Name) == first)
         {
-            var planned = new PlannedReplica(succession.Successor, first.Id, new RangeConfiguration([first], [])) { IsUnfilled = true };
+            var planned = new PlannedReplica(succession.Successor, first.Id, new RangeConfiguration([first], []))
+            {
+                IsUnfilled = true,
+            };
             if (storage.CreateReplicas(new ReplicaCreation(storage.Identity.Incarnation, [planned])) is { } refused)
                 throw new GrainDbException(refused);
             if (await OpenAsync(succession.Successor, first.Id) is { IsUnfilled: true } successor)
             {
                 var failover = snapshot.FindFailover(succession.Failover);
                 var cut = new RangeCut(succession.Range, succession.Applied, failover.UpTo, failover.SwitchedAt);
-                if (!cut.TryFill(successor, await OpenAsync(succession.Range.Id, succession.Source.Id), cancellationToken))
+                if (
+                    !cut.TryFill(
+                        successor,
+                        await OpenAsync(succession.Range.Id, succession.Source.Id),
+                        cancellationToken
+                    )
+                )
                     return;
                 FailoverLog.Filled(logger, succession.Successor, succession.Range.Id, failover.UpTo);
             }
@@ -53,17 +83,30 @@ internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, Re
         _filled[succession.Range.Id] = true;
     }
 
-    /// <summary>Every replica lists what it has, so the list has each write that a majority acknowledged. A damaged replica keeps its files.</summary>
+    /// <summary>
+    /// Every replica lists what it has, so the list has each write that a majority acknowledged. A damaged replica
+    /// keeps its files.
+    /// </summary>
     public async Task ListAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
     {
         var range = succession.Range;
-        if (storage.FindReplica(range.Id) is { IsOpened: true } entry && snapshot.FindHeir(range.Id) is not null && snapshot.FindActive(range.Keyspace) is { Keyspace: var keyspace })
+        if (
+            storage.FindReplica(range.Id) is { IsOpened: true } entry
+            && snapshot.FindHeir(range.Id) is not null
+            && snapshot.FindActive(range.Keyspace) is { Keyspace: var keyspace }
+        )
         {
-            await host.UnloadAsync(range.Id, cancellationToken); // ends appends that began before the replica was stopped
+            // Ends appends that began before the replica was stopped.
+            await host.UnloadAsync(range.Id, cancellationToken);
             var replica = await OpenAsync(range.Id, entry.Id);
             LaterWrites.ApplyWholeLog(replica);
             var failover = snapshot.FindFailover(succession.Failover);
-            var listed = await lost.AddAsync(failover, keyspace, LaterWrites.Find(replica.Replica, range, keyspace.Partitioning, failover.UpTo), cancellationToken);
+            var listed = await lost.AddAsync(
+                failover,
+                keyspace,
+                LaterWrites.Find(replica.Replica, range, keyspace.Partitioning, failover.UpTo),
+                cancellationToken
+            );
             if (listed > 0)
                 FailoverLog.Listed(logger, range.Id, listed, range.Keyspace);
         }
@@ -79,5 +122,6 @@ internal sealed class ReplacedReplicas(NodeOptions node, NodeStorage storage, Re
     }
 
     private async Task<ReplicaAcceptor> OpenAsync(RangeId range, Guid replica) =>
-        (await host.FindAsync(range, replica, byLeader: false)).Acceptor ?? throw new IOException($"the replica of range {range} cannot be opened");
+        (await host.FindAsync(range, replica, byLeader: false)).Acceptor
+        ?? throw new IOException($"the replica of range {range} cannot be opened");
 }

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Keyspaces;
 
 /// <summary>
-/// What is stored with the stamp of a change of a keyspace: its row as the change left it, so that a repetition gets the original answer. The
-/// split keys are left out where they would exceed the bound; they are fixed at creation and can be had from elsewhere.
+/// What is stored with the stamp of a change of a keyspace: its row as the change left it, so that a repetition gets
+/// the original answer. The split keys are left out where they would exceed the bound; they are fixed at creation and
+/// can be had from elsewhere.
 /// </summary>
 internal static class KeyspaceAnswer
 {
@@ -16,7 +17,13 @@ internal static class KeyspaceAnswer
         if (idempotency is null)
             return null;
         var answer = Encode(keyspace);
-        return idempotency with { Answer = answer.Length <= TransactionLimits.MaxIdempotencyAnswerBytes ? answer : Encode(keyspace with { SplitKeys = [] }) };
+        return idempotency with
+        {
+            Answer =
+                answer.Length <= TransactionLimits.MaxIdempotencyAnswerBytes
+                    ? answer
+                    : Encode(keyspace with { SplitKeys = [] }),
+        };
     }
 
     /// <summary>The keyspace of an answer.</summary>
@@ -25,9 +32,11 @@ internal static class KeyspaceAnswer
     public static KeyspaceDescriptor Decode(ReadOnlyMemory<byte> answer, IReadOnlyList<byte[]> splitKeys)
     {
         var keyspace = MetaRows.Decode<KeyspaceRow>(answer).Keyspace;
-        var isComplete = keyspace.Partitioning == KeyspacePartitioning.Hash || keyspace.SplitKeys.Count == keyspace.Partitions - 1;
+        var isComplete =
+            keyspace.Partitioning == KeyspacePartitioning.Hash || keyspace.SplitKeys.Count == keyspace.Partitions - 1;
         return isComplete ? keyspace : keyspace with { SplitKeys = splitKeys };
     }
 
-    private static byte[] Encode(KeyspaceDescriptor keyspace) => MetaRows.Encode(new KeyspaceRow(keyspace, KeyspaceState.Active));
+    private static byte[] Encode(KeyspaceDescriptor keyspace) =>
+        MetaRows.Encode(new KeyspaceRow(keyspace, KeyspaceState.Active));
 }

@@ -12,26 +12,39 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Keyspaces;
 
 /// <summary>
-/// Keyspaces as rows of the meta range. Creating one: (1) one conditional write adds the keyspace, marked as being created, with
-/// its range descriptors and the ids of their replicas; (2) the nodes make their empty replicas, those that are up and enough for every range to serve; (3) a
-/// second conditional write shows the keyspace. A node that was down finds later that its replicas are missing, and they are replaced as after the loss of a
-/// disk. Deleting: (1) a conditional write hides it; (2) its ranges are closed: they commit no more transactions, and what they decided is
-/// carried out there, so that a range that is gone had nothing left to tell but aborts; a second write says so; (3) every node ends its leaders and never lets
-/// these ranges lead again, so that nothing can be acknowledged by a range that is about to go, whoever still routes to it; (4) a third write removes the rows,
-/// and the nodes then remove replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on. The stamp of
-/// a request that may be repeated is stored with the first write.
+/// Keyspaces as rows of the meta range. Creating one: (1) one conditional write adds the keyspace, marked as being
+/// created, with its range descriptors and the ids of their replicas; (2) the nodes make their empty replicas, those
+/// that are up and enough for every range to serve; (3) a second conditional write shows the keyspace. A node that was
+/// down finds later that its replicas are missing, and they are replaced as after the loss of a disk. Deleting: (1) a
+/// conditional write hides it; (2) its ranges are closed: they commit no more transactions, and what they decided is
+/// carried out there, so that a range that is gone had nothing left to tell but aborts; a second write says so; (3)
+/// every node ends its leaders and never lets these ranges lead again, so that nothing can be acknowledged by a range
+/// that is about to go, whoever still routes to it; (4) a third write removes the rows, and the nodes then remove
+/// replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on.
+/// The stamp of a request that may be repeated is stored with the first write.
 /// </summary>
-internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, KeyspaceReplicas replicas, LiveNodes live, RangeCalls calls, HybridLogicalClock clock, TimeProvider time)
-    : IKeyspaceCatalog
+internal sealed class KeyspaceCatalog(
+    NodeOptions node,
+    MetaRequests meta,
+    KeyspaceReplicas replicas,
+    LiveNodes live,
+    RangeCalls calls,
+    HybridLogicalClock clock,
+    TimeProvider time
+) : IKeyspaceCatalog
 {
     /// <summary>
-    /// How long a change that may have begun is carried on through failures, such as of a node that died and is not declared dead yet. After that its caller is told that it is not finished.
+    /// How long a change that may have begun is carried on through failures, such as of a node that died and is not
+    /// declared dead yet. After that its caller is told that it is not finished.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long one range may take to close. One that has no quorum keeps its keyspace: it may have decided what others wait for.</summary>
+    /// <summary>
+    /// How long one range may take to close. One that has no quorum keeps its keyspace: it may have decided what others
+    /// wait for.
+    /// </summary>
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(8);
 
     /// <summary>Ranges that are closed at a time.</summary>
@@ -42,8 +55,8 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         return
         [
-            .. snapshot.KeyspaceRows
-                .Where(row => row.State == KeyspaceState.Active)
+            .. snapshot
+                .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
                 .Select(row => row.Keyspace)
                 .OrderBy(keyspace => keyspace.Name, StringComparer.Ordinal),
         ];
@@ -53,36 +66,76 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         (await meta.RefreshAsync(cancellationToken)).FindActive(name)?.Keyspace;
 
     /// <remarks>
-    /// The nodes make replicas only for the data directories that are in the very view in which the keyspace is still being created. A node
-    /// that lost its disk and registered before that view makes them anew, which is safe since nobody leads them before the keyspace is
-    /// shown, and showing it is conditional on the view. One that lost its disk later refuses whoever comes late with an old view: by
-    /// then its replica may have promised and acknowledged.
+    /// The nodes make replicas only for the data directories that are in the very view in which the keyspace is still
+    /// being created. A node that lost its disk and registered before that view makes them anew, which is safe since
+    /// nobody leads them before the keyspace is shown, and showing it is conditional on the view. One that lost its
+    /// disk later refuses whoever comes late with an old view: by then its replica may have promised and acknowledged.
     /// </remarks>
-    public async Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public async Task<KeyspaceChange> CreateAsync(
+        KeyspaceDescriptor keyspace,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         if (KeyspaceRules.Check(keyspace) is { } invalid)
             throw new GrainDbException(invalid);
-        if (keyspace is { Family: KeyspaceFamily.Strong, Regions: null } && live.HasFarNodes
-            && await meta.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot && snapshot.FindKeyspace(keyspace.Name) is null)
+        if (
+            keyspace is { Family: KeyspaceFamily.Strong, Regions: null }
+            && live.HasFarNodes
+            && await meta.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot
+            && snapshot.FindKeyspace(keyspace.Name) is null
+        )
         {
             var regions = RegionRings.Of(snapshot).DataRegions;
             throw Failed(
                 ErrorCode.InvalidRequest,
-                $"regions.home is missing: the database has the regions {string.Join(", ", regions)}, so a strong keyspace needs a home, such as \"regions\":{{\"home\":\"{regions[0]}\"}}");
+                $"regions.home is missing: the database has the regions {string.Join(", ", regions)}, "
+                    + $"so a strong keyspace needs a home, such as \"regions\":{{\"home\":\"{regions[0]}\"}}"
+            );
         }
 
-        return await EnsureAsync(keyspace with { RestoredTo = default }, KeyspacePlacement.Starts(keyspace), idempotency, Patience, cancellationToken);
+        return await EnsureAsync(
+            keyspace with
+            {
+                RestoredTo = default,
+            },
+            KeyspacePlacement.Starts(keyspace),
+            idempotency,
+            Patience,
+            cancellationToken
+        );
     }
 
-    /// <summary>Creates a keyspace of the database's own, or finishes one that was begun. One attempt: the caller comes again.</summary>
+    /// <summary>
+    /// Creates a keyspace of the database's own, or finishes one that was begun. One attempt: the caller comes again.
+    /// </summary>
     public Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) =>
         EnsureAsync(keyspace, KeyspacePlacement.Starts(keyspace), idempotency: null, TimeSpan.Zero, cancellationToken);
 
-    /// <summary>Creates a keyspace for a restore, with the ranges that it had. It stays hidden, because it has <see cref="KeyspaceDescriptor.RestoredTo"/>. One attempt.</summary>
-    public Task<KeyspaceChange> CreateHiddenAsync(KeyspaceDescriptor keyspace, byte[][] starts, CancellationToken cancellationToken) =>
-        EnsureAsync(keyspace, KeyspacePlacement.WithCuts(keyspace, starts), idempotency: null, TimeSpan.Zero, cancellationToken);
+    /// <summary>
+    /// Creates a keyspace for a restore, with the ranges that it had. It stays hidden, because it has
+    /// <see cref="KeyspaceDescriptor.RestoredTo"/>. One attempt.
+    /// </summary>
+    public Task<KeyspaceChange> CreateHiddenAsync(
+        KeyspaceDescriptor keyspace,
+        byte[][] starts,
+        CancellationToken cancellationToken
+    ) =>
+        EnsureAsync(
+            keyspace,
+            KeyspacePlacement.WithCuts(keyspace, starts),
+            idempotency: null,
+            TimeSpan.Zero,
+            cancellationToken
+        );
 
-    private async Task<KeyspaceChange> EnsureAsync(KeyspaceDescriptor keyspace, byte[][] starts, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<KeyspaceChange> EnsureAsync(
+        KeyspaceDescriptor keyspace,
+        byte[][] starts,
+        IdempotencyStamp? idempotency,
+        TimeSpan patience,
+        CancellationToken cancellationToken
+    )
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var begun = repeated is not null;
@@ -94,7 +147,11 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 var snapshot = await meta.RefreshAsync(cancellationToken);
                 var existing = snapshot.FindKeyspace(keyspace.Name);
                 if (repeated is { } original && existing is not { State: KeyspaceState.Creating })
-                    return new KeyspaceChange(KeyspaceAnswer.Decode(original, keyspace.SplitKeys), Created: true, IsRepeated: true);
+                    return new KeyspaceChange(
+                        KeyspaceAnswer.Decode(original, keyspace.SplitKeys),
+                        Created: true,
+                        IsRepeated: true
+                    );
                 if (IsReservedForRestore(snapshot, existing, keyspace))
                     throw Failed(ErrorCode.Unavailable, $"keyspace '{keyspace.Name}' is being restored");
                 if (existing is null)
@@ -108,7 +165,10 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 if (existing.IsGoing)
                     throw Failed(ErrorCode.Unavailable, $"keyspace '{keyspace.Name}' is being deleted");
                 if (!KeyspaceRules.SameConfiguration(existing.Keyspace, keyspace))
-                    throw Failed(ErrorCode.KeyspaceExists, $"keyspace '{keyspace.Name}' exists with another configuration");
+                    throw Failed(
+                        ErrorCode.KeyspaceExists,
+                        $"keyspace '{keyspace.Name}' exists with another configuration"
+                    );
                 if (existing.State is KeyspaceState.Active or KeyspaceState.Restoring)
                     return new KeyspaceChange(existing.Keyspace, begun, IsRepeated: false);
                 if (await TryPlaceAgainAsync(snapshot, existing, cancellationToken))
@@ -124,8 +184,16 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         }
     }
 
-    /// <remarks>After a write without an answer the patch is applied once more, to what is there then: it sets values, so twice is once.</remarks>
-    public async Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    /// <remarks>
+    /// After a write without an answer the patch is applied once more, to what is there then: it sets values, so twice
+    /// is once.
+    /// </remarks>
+    public async Task<KeyspaceChange> UpdateAsync(
+        string name,
+        KeyspacePatch patch,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var mayBeChanged = false;
@@ -136,9 +204,19 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             {
                 var snapshot = await meta.RefreshAsync(cancellationToken);
                 if (repeated is { } original)
-                    return Updated(KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []), patch, isRepeated: true);
+                    return Updated(
+                        KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []),
+                        patch,
+                        isRepeated: true
+                    );
                 var changed = KeyspacePatches.Apply(snapshot, name, patch);
-                var change = await meta.TryChangeAsync(snapshot, snapshot.Catalog, RowsOfUpdate(snapshot, changed, patch), KeyspaceAnswer.Put(idempotency, changed), cancellationToken);
+                var change = await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    RowsOfUpdate(snapshot, changed, patch),
+                    KeyspaceAnswer.Put(idempotency, changed),
+                    cancellationToken
+                );
                 if (change.IsDone)
                     return Updated(changed, patch, isRepeated: false);
                 repeated = change.Repeated;
@@ -152,27 +230,52 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     }
 
     private static KeyspaceChange Updated(KeyspaceDescriptor keyspace, KeyspacePatch patch, bool isRepeated) =>
-        new(keyspace, Created: false, isRepeated) { Operation = patch.Regions is null ? null : OperationRow.IdOfRegions(keyspace) };
+        new(keyspace, Created: false, isRepeated)
+        {
+            Operation = patch.Regions is null ? null : OperationRow.IdOfRegions(keyspace),
+        };
 
-    /// <summary>New regions begin an operation. Leaders and the balancer derive its splits and moves from the keyspace's row.</summary>
+    /// <summary>
+    /// New regions begin an operation. Leaders and the balancer derive its splits and moves from the keyspace's row.
+    /// </summary>
     private IEnumerable<MetaChange> RowsOfUpdate(MetaSnapshot snapshot, KeyspaceDescriptor changed, KeyspacePatch patch)
     {
         var row = MetaChange.Put(changed, KeyspaceState.Active);
         if (patch.Regions is null)
             return [row];
-        var operation = new OperationRow(OperationRow.IdOfRegions(changed), OperationKind.Regions, Node: null, time.GetUtcNow()) { Keyspace = changed.Name };
+        var operation = new OperationRow(
+            OperationRow.IdOfRegions(changed),
+            OperationKind.Regions,
+            Node: null,
+            time.GetUtcNow()
+        )
+        {
+            Keyspace = changed.Name,
+        };
         var key = MetaRows.OperationKey(operation.Id);
         return [row, MetaChange.Put(key, operation), .. OperationRow.ForgetOld(snapshot).Where(old => old.Key != key)];
     }
 
-    public Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
-        DeleteAsync(name, deleted: null, idempotency, Patience, cancellationToken);
+    public Task<KeyspaceChange> DeleteAsync(
+        string name,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) => DeleteAsync(name, deleted: null, idempotency, Patience, cancellationToken);
 
-    /// <summary>Goes on with a deletion that was begun, and leaves a later keyspace of the same name alone. One attempt: the caller comes again.</summary>
+    /// <summary>
+    /// Goes on with a deletion that was begun, and leaves a later keyspace of the same name alone. One attempt: the
+    /// caller comes again.
+    /// </summary>
     public Task<KeyspaceChange> FinishDeletingAsync(KeyspaceMap going, CancellationToken cancellationToken) =>
         DeleteAsync(going.Keyspace.Name, going, idempotency: null, TimeSpan.Zero, cancellationToken);
 
-    private async Task<KeyspaceChange> DeleteAsync(string name, KeyspaceMap? deleted, IdempotencyStamp? idempotency, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<KeyspaceChange> DeleteAsync(
+        string name,
+        KeyspaceMap? deleted,
+        IdempotencyStamp? idempotency,
+        TimeSpan patience,
+        CancellationToken cancellationToken
+    )
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var budget = new TimeBudget(time, patience);
@@ -187,12 +290,19 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                     return new KeyspaceChange(KeyspaceAnswer.Decode(original, []), Created: false, IsRepeated: true);
                 if (deleted is not null && !IsThere(snapshot, deleted))
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: false);
-                var existing = snapshot.FindKeyspace(name) is { IsGoing: true } going ? going : Existing(snapshot, name);
+                var existing = snapshot.FindKeyspace(name) is { IsGoing: true } going
+                    ? going
+                    : Existing(snapshot, name);
                 asked = existing;
                 if (!existing.IsGoing)
                 {
                     var change = await meta.TryChangeAsync(
-                        snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Deleting)], KeyspaceAnswer.Put(idempotency, existing.Keyspace), cancellationToken);
+                        snapshot,
+                        snapshot.Catalog,
+                        [MetaChange.Put(existing.Keyspace, KeyspaceState.Deleting)],
+                        KeyspaceAnswer.Put(idempotency, existing.Keyspace),
+                        cancellationToken
+                    );
                     repeated = change.Repeated;
                     if (change.IsDone)
                         deleted = existing;
@@ -203,14 +313,23 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
                 if (existing.State == KeyspaceState.Deleting)
                 {
                     if (await TryCloseAsync(existing, cancellationToken))
-                        await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(existing.Keyspace, KeyspaceState.Closed)], cancellationToken);
+                        await meta.TryChangeAsync(
+                            snapshot,
+                            snapshot.Catalog,
+                            [MetaChange.Put(existing.Keyspace, KeyspaceState.Closed)],
+                            cancellationToken
+                        );
                     continue;
                 }
 
                 await replicas.RetireAsync(snapshot, existing, cancellationToken);
-                var rows = existing.Ranges
-                    .Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id)))
-                    .Concat(snapshot.Splits.Where(split => split.New.Keyspace == name).Select(split => MetaChange.Delete(MetaRows.SplitKey(split.Range))))
+                var rows = existing
+                    .Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id)))
+                    .Concat(
+                        snapshot
+                            .Splits.Where(split => split.New.Keyspace == name)
+                            .Select(split => MetaChange.Delete(MetaRows.SplitKey(split.Range)))
+                    )
                     .Prepend(MetaChange.Delete(MetaRows.KeyspaceKey(name)));
                 if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken))
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: repeated is not null);
@@ -224,32 +343,58 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     }
 
     /// <summary>Whether a restore has the name, and the caller is not this restore.</summary>
-    private static bool IsReservedForRestore(MetaSnapshot snapshot, KeyspaceMap? existing, KeyspaceDescriptor wanted) => existing is null
-        ? wanted.RestoredTo.IsZero && snapshot.IsBeingRestored(wanted.Name)
-        : existing is { State: KeyspaceState.Creating or KeyspaceState.Restoring, Keyspace.RestoredTo.IsZero: false } && existing.Keyspace.RestoredTo != wanted.RestoredTo;
+    private static bool IsReservedForRestore(MetaSnapshot snapshot, KeyspaceMap? existing, KeyspaceDescriptor wanted) =>
+        existing is null
+            ? wanted.RestoredTo.IsZero && snapshot.IsBeingRestored(wanted.Name)
+            : existing
+                is { State: KeyspaceState.Creating or KeyspaceState.Restoring, Keyspace.RestoredTo.IsZero: false }
+                && existing.Keyspace.RestoredTo != wanted.RestoredTo;
 
     /// <summary>Not another one of the same name that was created since: range ids are never used again.</summary>
-    private static bool IsThere(MetaSnapshot snapshot, KeyspaceMap map) => snapshot.FindKeyspace(map.Keyspace.Name) is { } found && found.Ranges[0].Id == map.Ranges[0].Id;
+    private static bool IsThere(MetaSnapshot snapshot, KeyspaceMap map) =>
+        snapshot.FindKeyspace(map.Keyspace.Name) is { } found && found.Ranges[0].Id == map.Ranges[0].Id;
 
-    private static bool IsUnknown(Exception exception) => exception is GrainDbException { Failure.Outcome: Outcome.Unknown };
+    private static bool IsUnknown(Exception exception) =>
+        exception is GrainDbException { Failure.Outcome: Outcome.Unknown };
 
-    /// <summary>Waits before the next attempt of a change that may have begun; each looks first at what is there.</summary>
+    /// <summary>
+    /// Waits before the next attempt of a change that may have begun; each looks first at what is there.
+    /// </summary>
     /// <exception cref="GrainDbException">There is no time for another one.</exception>
-    private async Task PauseAsync(Exception exception, TimeBudget budget, string unfinished, CancellationToken cancellationToken)
+    private async Task PauseAsync(
+        Exception exception,
+        TimeBudget budget,
+        string unfinished,
+        CancellationToken cancellationToken
+    )
     {
         if (!budget.IsOver)
-            await Task.Delay(PauseAfterFailure, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Task.Delay(PauseAfterFailure, time, cancellationToken)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
         if (cancellationToken.IsCancellationRequested || budget.IsOver)
             throw Unfinished($"{unfinished}: {exception.Message}");
     }
 
-    private async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(IdempotencyStamp? idempotency, CancellationToken cancellationToken) =>
-        idempotency is null ? null : await meta.FindRepeatedAsync(idempotency, cancellationToken);
+    private async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) => idempotency is null ? null : await meta.FindRepeatedAsync(idempotency, cancellationToken);
 
-    private async Task<MetaChangeResult> TryBeginAsync(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, byte[][] starts, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    private async Task<MetaChangeResult> TryBeginAsync(
+        MetaSnapshot snapshot,
+        KeyspaceDescriptor keyspace,
+        byte[][] starts,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         if (snapshot.KeyspaceRows.Count >= KeyspaceLimits.MaxKeyspaces)
-            throw Failed(ErrorCode.InvalidRequest, $"the database has {KeyspaceLimits.MaxKeyspaces} keyspaces, which is the limit");
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"the database has {KeyspaceLimits.MaxKeyspaces} keyspaces, which is the limit"
+            );
         var region = RegionRules.RegionForNew(snapshot, keyspace.Name, node.Region);
         var factor = FactorIn(snapshot, keyspace, region);
         clock.TryReceive(snapshot.Version); // behind the deletion of an earlier keyspace of the name
@@ -264,7 +409,13 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         if (KeyspacePlacement.FindStarved(keyspace.Family, ranges, down) is { } starved)
             throw TooFewUp(snapshot, keyspace, starved, down);
         var (catalog, rows) = RowsOfNew(snapshot, keyspace, ranges);
-        return await meta.TryChangeAsync(snapshot, catalog, rows, KeyspaceAnswer.Put(idempotency, keyspace), cancellationToken);
+        return await meta.TryChangeAsync(
+            snapshot,
+            catalog,
+            rows,
+            KeyspaceAnswer.Put(idempotency, keyspace),
+            cancellationToken
+        );
     }
 
     /// <summary>The replication factor of a new keyspace.</summary>
@@ -274,7 +425,8 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         if (keyspace.Regions is { } regions)
         {
             return RegionRules.CheckIn(snapshot, keyspace) is { } unfit ? throw new GrainDbException(unfit)
-                : keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor ? RegionRules.DefaultFactor(RegionRings.Of(snapshot), regions)
+                : keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor
+                    ? RegionRules.DefaultFactor(RegionRings.Of(snapshot), regions)
                 : keyspace.ReplicationFactor;
         }
 
@@ -283,42 +435,82 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         var factor = KeyspaceRules.FactorFor(keyspace, ring.Nodes.Count);
         return factor <= ring.Nodes.Count
             ? factor
-            : throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {region} has {ring.Nodes.Count} active nodes, and each replica needs one of its own");
+            : throw Failed(
+                ErrorCode.InvalidRequest,
+                $"replicationFactor {factor}: region {region} has {ring.Nodes.Count} active nodes, "
+                    + "and each replica needs one of its own"
+            );
     }
 
-    private GrainDbException TooFewUp(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, RangeDescriptor range, IReadOnlySet<string> down)
+    private GrainDbException TooFewUp(
+        MetaSnapshot snapshot,
+        KeyspaceDescriptor keyspace,
+        RangeDescriptor range,
+        IReadOnlySet<string> down
+    )
     {
-        var nodes = range.Nodes.Select(snapshot.RegionOf).Distinct(StringComparer.Ordinal).SelectMany(region => snapshot.Rings[region!].Nodes).Select(member => member.Name).ToList();
+        var nodes = range
+            .Nodes.Select(snapshot.RegionOf)
+            .Distinct(StringComparer.Ordinal)
+            .SelectMany(region => snapshot.Rings[region!].Nodes)
+            .Select(member => member.Name)
+            .ToList();
         var missing = nodes.FindAll(down.Contains);
         return Failed(
-            missing.Exists(name => live.UnreachableRegionOf(name) is not null) ? ErrorCode.RegionUnreachable : ErrorCode.Unavailable,
-            $"replicationFactor {keyspace.ReplicationFactor} needs {KeyspacePlacement.RequiredReplicas(keyspace.Family, range.Replicas.Length)} nodes that are up, "
-            + $"and {nodes.Count - missing.Count} of {nodes.Count} are; down: {string.Join(", ", missing)}");
+            missing.Exists(name => live.UnreachableRegionOf(name) is not null)
+                ? ErrorCode.RegionUnreachable
+                : ErrorCode.Unavailable,
+            $"replicationFactor {keyspace.ReplicationFactor} needs "
+                + $"{KeyspacePlacement.RequiredReplicas(keyspace.Family, range.Replicas.Length)} nodes that are up, "
+                + $"and {nodes.Count - missing.Count} of {nodes.Count} are; down: {string.Join(", ", missing)}"
+        );
     }
 
     /// <summary>
-    /// Nodes died before they made their replicas, so many that a range could not be led before they are back, if ever: live ones take their places. Nobody
-    /// leads a range of a keyspace that is being created, so there is nothing to lose. The ranges get new ids, and what was made for the old ones goes as after
-    /// a deletion.
+    /// Nodes died before they made their replicas, so many that a range could not be led before they are back, if ever:
+    /// live ones take their places. Nobody leads a range of a keyspace that is being created, so there is nothing to
+    /// lose. The ranges get new ids, and what was made for the old ones goes as after a deletion.
     /// </summary>
     /// <returns>Whether it was tried: look again.</returns>
-    private async Task<bool> TryPlaceAgainAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
+    private async Task<bool> TryPlaceAgainAsync(
+        MetaSnapshot snapshot,
+        KeyspaceMap map,
+        CancellationToken cancellationToken
+    )
     {
         if (RegionRules.RegionOf(snapshot, map) is not { } region)
             return false;
         var down = await replicas.FindDownAsync(snapshot, cancellationToken);
         if (KeyspacePlacement.FindStarved(map.Keyspace.Family, map.Ranges, down) is null)
             return false;
-        var ranges = KeyspacePlacement.Place(snapshot, map.Keyspace, region, [.. map.Ranges.Select(range => range.Start)], down);
-        if (KeyspacePlacement.FindStarved(map.Keyspace.Family, ranges, down) is not null || ranges.Zip(map.Ranges).Any(pair => pair.First.Replicas.Length < pair.Second.Replicas.Length))
+        var ranges = KeyspacePlacement.Place(
+            snapshot,
+            map.Keyspace,
+            region,
+            [.. map.Ranges.Select(range => range.Start)],
+            down
+        );
+        if (
+            KeyspacePlacement.FindStarved(map.Keyspace.Family, ranges, down) is not null
+            || ranges.Zip(map.Ranges).Any(pair => pair.First.Replicas.Length < pair.Second.Replicas.Length)
+        )
             return false;
         var (catalog, rows) = RowsOfNew(snapshot, map.Keyspace, ranges);
-        await meta.TryChangeAsync(snapshot, catalog, map.Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id))).Concat(rows), cancellationToken);
+        await meta.TryChangeAsync(
+            snapshot,
+            catalog,
+            map.Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id))).Concat(rows),
+            cancellationToken
+        );
         return true;
     }
 
     /// <summary>The rows of a keyspace that is being created.</summary>
-    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) RowsOfNew(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, RangeDescriptor[] ranges)
+    private static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) RowsOfNew(
+        MetaSnapshot snapshot,
+        KeyspaceDescriptor keyspace,
+        RangeDescriptor[] ranges
+    )
     {
         var rows = ranges
             .Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range))
@@ -326,7 +518,10 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
         return (snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length }, rows);
     }
 
-    /// <summary>Returns false if another node has closed the ranges meanwhile. They then get no leader, and this node would wait for one in vain.</summary>
+    /// <summary>
+    /// Returns false if another node has closed the ranges meanwhile. They then get no leader, and this node would wait
+    /// for one in vain.
+    /// </summary>
     private async Task<bool> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -337,7 +532,10 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
             while (await Task.WhenAny(closing, Task.Delay(PauseAfterFailure, time, ending.Token)) != closing)
             {
                 var snapshot = await meta.RefreshAsync(cancellationToken);
-                if (!IsThere(snapshot, map) || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting)
+                if (
+                    !IsThere(snapshot, map)
+                    || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting
+                )
                     return false;
             }
 
@@ -354,25 +552,47 @@ internal sealed class KeyspaceCatalog(NodeOptions node, MetaRequests meta, Keysp
     {
         if (map.Keyspace.Family != KeyspaceFamily.Strong)
             return;
-        await Parallel.ForEachAsync(map.Ranges, new ParallelOptions { MaxDegreeOfParallelism = MaxClosing, CancellationToken = cancellationToken }, async (range, cancellation) =>
-        {
-            var failure = await calls.RunAsync(
-                _ => calls.Leader(range.Id).CloseAsync(), isWrite: false, waitsForLeader: true, ClosePatience, cancellation);
-            if (failure is not null)
-                throw new GrainDbException(failure);
-        });
+        await Parallel.ForEachAsync(
+            map.Ranges,
+            new ParallelOptions { MaxDegreeOfParallelism = MaxClosing, CancellationToken = cancellationToken },
+            async (range, cancellation) =>
+            {
+                var failure = await calls.RunAsync(
+                    _ => calls.Leader(range.Id).CloseAsync(),
+                    isWrite: false,
+                    waitsForLeader: true,
+                    ClosePatience,
+                    cancellation
+                );
+                if (failure is not null)
+                    throw new GrainDbException(failure);
+            }
+        );
     }
 
     private Task<bool> TryShowAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken) =>
-        meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(map.Keyspace, map.Keyspace.RestoredTo.IsZero ? KeyspaceState.Active : KeyspaceState.Restoring)], cancellationToken);
+        meta.TryChangeAsync(
+            snapshot,
+            snapshot.Catalog,
+            [
+                MetaChange.Put(
+                    map.Keyspace,
+                    map.Keyspace.RestoredTo.IsZero ? KeyspaceState.Active : KeyspaceState.Restoring
+                ),
+            ],
+            cancellationToken
+        );
 
     private static KeyspaceMap Existing(MetaSnapshot snapshot, string name)
     {
         var map = snapshot.FindKeyspace(name) ?? throw NotThere(name);
-        return map.Keyspace.IsSystem ? throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system") : map;
+        return map.Keyspace.IsSystem
+            ? throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system")
+            : map;
     }
 
-    private static GrainDbException NotThere(string name) => Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
+    private static GrainDbException NotThere(string name) =>
+        Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
 
     private static GrainDbException Unfinished(string detail) => new(Failure.Unknown(ErrorCode.OutcomeUnknown, detail));
 

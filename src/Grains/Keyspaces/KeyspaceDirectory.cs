@@ -6,6 +6,9 @@ namespace GrainDb.Grains.Keyspaces;
 /// <summary>The keyspaces out of this node's view of the meta range.</summary>
 internal sealed class KeyspaceDirectory(MetaRequests requests) : IKeyspaceDirectory
 {
-    public async ValueTask<KeyspaceDescriptor?> FindAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
-        (await requests.FindKeyspaceAsync(name, timeout, cancellationToken))?.Keyspace;
+    public async ValueTask<KeyspaceDescriptor?> FindAsync(
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => (await requests.FindKeyspaceAsync(name, timeout, cancellationToken))?.Keyspace;
 }

@@ -11,9 +11,16 @@ internal static class KeyspacePatches
     /// <exception cref="GrainDbException">There is no such keyspace, or it cannot be changed so.</exception>
     public static KeyspaceDescriptor Apply(MetaSnapshot snapshot, string name, KeyspacePatch patch)
     {
-        var map = snapshot.FindActive(name) ?? throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
+        var map = snapshot.FindActive(name)
+            ?? throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
         var existing = map.Keyspace;
-        if (existing.IsSystem && (name == SystemKeyspaces.Meta || patch is not { Regions: not null, Retention: null, DefaultIsolation: null, ReplicationFactor: null }))
+        if (
+            existing.IsSystem
+            && (
+                name == SystemKeyspaces.Meta
+                || patch is not { Regions: not null, Retention: null, DefaultIsolation: null, ReplicationFactor: null }
+            )
+        )
             throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system");
         var changed = existing with
         {
@@ -28,21 +35,49 @@ internal static class KeyspacePatches
             throw new GrainDbException(invalid);
         if (changed.Regions is not null && (patch.Regions is not null || patch.ReplicationFactor is not null))
             changed = Fit(snapshot, changed);
-        else if (patch.ReplicationFactor is { } factor && RegionRules.RegionOf(snapshot, map) is { } region && snapshot.Rings.GetValueOrDefault(region)?.Nodes.Count is var nodes && factor > nodes)
-            throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {factor}: region {region} has {nodes} active nodes, and each replica needs one of its own");
+        else if (
+            patch.ReplicationFactor is { } factor
+            && RegionRules.RegionOf(snapshot, map) is { } region
+            && snapshot.Rings.GetValueOrDefault(region)?.Nodes.Count is var nodes
+            && factor > nodes
+        )
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"replicationFactor {factor}: region {region} has {nodes} active nodes, "
+                    + "and each replica needs one of its own"
+            );
         return changed.Family == KeyspaceFamily.Eventual && changed.ReplicationFactor < existing.ReplicationFactor
-            ? throw Failed(ErrorCode.InvalidRequest, $"replicationFactor {changed.ReplicationFactor}: an eventual keyspace cannot have fewer replicas than now, {existing.ReplicationFactor}")
+            ? throw Failed(
+                ErrorCode.InvalidRequest,
+                $"replicationFactor {changed.ReplicationFactor}: "
+                    + $"an eventual keyspace cannot have fewer replicas than now, {existing.ReplicationFactor}"
+            )
             : changed;
     }
 
-    /// <summary>Checks the new regions of a keyspace against the database. A strong keyspace that asked for no replication factor gets the default of these regions.</summary>
+    /// <summary>
+    /// Checks the new regions of a keyspace against the database. A strong keyspace that asked for no replication
+    /// factor gets the default of these regions.
+    /// </summary>
     /// <exception cref="GrainDbException">The regions cannot hold the keyspace.</exception>
     public static KeyspaceDescriptor Fit(MetaSnapshot snapshot, KeyspaceDescriptor keyspace)
     {
-        var isFree = keyspace.Family == KeyspaceFamily.Strong && (keyspace.HasDefaultReplicationFactor || keyspace.IsSystem);
-        if (RegionRules.CheckIn(snapshot, isFree ? keyspace with { ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor } : keyspace) is { } unfit)
+        var isFree =
+            keyspace.Family == KeyspaceFamily.Strong && (keyspace.HasDefaultReplicationFactor || keyspace.IsSystem);
+        if (
+            RegionRules.CheckIn(
+                snapshot,
+                isFree ? keyspace with { ReplicationFactor = KeyspaceDescriptor.DefaultReplicationFactor } : keyspace
+            ) is
+            { } unfit
+        )
             throw new GrainDbException(unfit);
-        return isFree ? keyspace with { ReplicationFactor = RegionRules.DefaultFactor(RegionRings.Of(snapshot), keyspace.Regions!) } : keyspace;
+        return isFree
+            ? keyspace with
+            {
+                ReplicationFactor = RegionRules.DefaultFactor(RegionRings.Of(snapshot), keyspace.Regions!),
+            }
+            : keyspace;
     }
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));

@@ -10,43 +10,85 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Keyspaces;
 
-/// <summary>What the nodes do when a keyspace comes and goes: they make its replicas, and end what leads them.</summary>
+/// <summary>
+/// What the nodes do when a keyspace comes and goes: they make its replicas, and end what leads them.
+/// </summary>
 internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.</summary>
+    /// <summary>
+    /// How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.
+    /// </summary>
     private static readonly TimeSpan MakePatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The members that are down. This node's view of the membership may be a moment old, so none is taken for down without another look.</summary>
+    /// <summary>
+    /// The members that are down. This node's view of the membership may be a moment old, so none is taken for down
+    /// without another look.
+    /// </summary>
     public async Task<IReadOnlySet<string>> FindDownAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
-        HashSet<string> Down() => [.. snapshot.Members.Select(member => member.Name).Where(name => live.Find(name) is null)];
+        HashSet<string> Down() =>
+            [.. snapshot.Members.Select(member => member.Name).Where(name => live.Find(name) is null)];
         if (Down().Count > 0)
             await live.RefreshAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Down();
     }
 
     /// <summary>
-    /// Has the nodes make the replicas of a keyspace that is being created: at least as many as every range needs to serve. A call that is given up may still
-    /// arrive: then the replica is there after all, as empty as all others were, or the node refuses it because another one took its place.
+    /// Has the nodes make the replicas of a keyspace that is being created: at least as many as every range needs to
+    /// serve. A call that is given up may still arrive: then the replica is there after all, as empty as all others
+    /// were, or the node refuses it because another one took its place.
     /// </summary>
     public async Task MakeAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
         ConflictPolicy? policy = map.Keyspace.Family == KeyspaceFamily.Eventual ? map.Keyspace.Conflict : null;
-        var planned = map.Ranges
-            .SelectMany(range => range.Replicas,
-                (range, replica) => (replica.Node,
-                    Replica: new PlannedReplica(range.Id, replica.Id, new RangeConfiguration(range.Replicas, [])) { Conflict = policy }))
+        var planned = map
+            .Ranges.SelectMany(
+                range => range.Replicas,
+                (range, replica) =>
+                    (
+                        replica.Node,
+                        Replica: new PlannedReplica(range.Id, replica.Id, new RangeConfiguration(range.Replicas, []))
+                        {
+                            Conflict = policy,
+                        }
+                    )
+            )
             .ToLookup(pair => pair.Node, pair => pair.Replica);
-        var problems = (await Task.WhenAll(planned.Select(async replicas =>
-            (Node: replicas.Key, Problem: await MakeAsync(snapshot, replicas.Key, [.. replicas], map.Keyspace.CreatedAt, cancellationToken)))))
+        var problems = (
+            await Task.WhenAll(
+                planned.Select(async replicas =>
+                    (
+                        Node: replicas.Key,
+                        Problem: await MakeAsync(
+                            snapshot,
+                            replicas.Key,
+                            [.. replicas],
+                            map.Keyspace.CreatedAt,
+                            cancellationToken
+                        )
+                    )
+                )
+            )
+        )
             .Where(made => made.Problem is not null)
             .ToDictionary(made => made.Node, made => made.Problem!);
-        if (map.Ranges.Any(range => range.Nodes.Count(name => !problems.ContainsKey(name)) < KeyspacePlacement.RequiredReplicas(map.Keyspace.Family, range.Replicas.Length)))
+        if (
+            map.Ranges.Any(range =>
+                range.Nodes.Count(name => !problems.ContainsKey(name))
+                < KeyspacePlacement.RequiredReplicas(map.Keyspace.Family, range.Replicas.Length)
+            )
+        )
             throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, string.Join("; ", problems.Values)));
     }
 
     /// <returns>Why they are not there; null when they are.</returns>
-    private async Task<string?> MakeAsync(MetaSnapshot snapshot, string name, PlannedReplica[] replicas, Timestamp createdAt, CancellationToken cancellationToken)
+    private async Task<string?> MakeAsync(
+        MetaSnapshot snapshot,
+        string name,
+        PlannedReplica[] replicas,
+        Timestamp createdAt,
+        CancellationToken cancellationToken
+    )
     {
         if (live.Find(name) is null)
             return $"node {name} is down";
@@ -54,34 +96,57 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
             return $"there is no node {name} any more";
         try
         {
-            var making = grains.GetGrain<INodeGrain>(name).CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt });
-            return (await silent.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken))?.Detail;
+            var making = grains
+                .GetGrain<INodeGrain>(name)
+                .CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt });
+            return (
+                await silent.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken)
+            )?.Detail;
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
             return $"node {name} did not make its replicas: {exception.Message}";
         }
     }
 
     /// <summary>
-    /// A node that is down leads nothing; when it comes back it learns from the meta range before it leads again. A silent one may lead on, so it is waited for,
-    /// unless the others can deny it every majority. One that answers is never left out: its failure ends this attempt.
+    /// A node that is down leads nothing; when it comes back it learns from the meta range before it leads again. A
+    /// silent one may lead on, so it is waited for, unless the others can deny it every majority. One that answers is
+    /// never left out: its failure ends this attempt.
     /// </summary>
     public async Task RetireAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
         var ranges = ByNode(snapshot, map);
-        var calls = ranges.Where(own => live.Find(own.Key) is not null).ToDictionary(own => own.Key, own => grains.GetGrain<INodeGrain>(own.Key).RetireReplicasAsync([.. own]));
-        await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value))).WaitAsync(cancellationToken);
-        await Task.WhenAll(calls.Where(call => !silent.IsSilent(call.Key)).Select(call => call.Value)).WaitAsync(cancellationToken);
+        var calls = ranges
+            .Where(own => live.Find(own.Key) is not null)
+            .ToDictionary(own => own.Key, own => grains.GetGrain<INodeGrain>(own.Key).RetireReplicasAsync([.. own]));
+        await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value)))
+            .WaitAsync(cancellationToken);
+        await Task.WhenAll(calls.Where(call => !silent.IsSilent(call.Key)).Select(call => call.Value))
+            .WaitAsync(cancellationToken);
         var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
-        var areEnough = map.Ranges.All(range => snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length);
+        var areEnough = map.Ranges.All(range =>
+            snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length
+        );
         if (retired.Count == calls.Count || !areEnough || !snapshot.AvoidsSilentNodes)
             await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
         else if (map.Keyspace.Family == KeyspaceFamily.Strong)
-            await Task.WhenAll(retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))).WaitAsync(cancellationToken);
+            await Task.WhenAll(
+                    retired.Select(name => grains.GetGrain<INodeGrain>(name).FreezeReplicasAsync([.. ranges[name]]))
+                )
+                .WaitAsync(cancellationToken);
     }
 
-    private static ILookup<string, RangeId> ByNode(MetaSnapshot snapshot, KeyspaceMap map) => map.Ranges
-        .SelectMany(range => range.AllReplicas.Concat(snapshot.FindMove(range.Id)?.Incoming ?? []).Select(replica => replica.Node).Distinct(), (range, name) => (Node: name, range.Id))
-        .ToLookup(pair => pair.Node, pair => pair.Id);
+    private static ILookup<string, RangeId> ByNode(MetaSnapshot snapshot, KeyspaceMap map) =>
+        map
+            .Ranges.SelectMany(
+                range =>
+                    range
+                        .AllReplicas.Concat(snapshot.FindMove(range.Id)?.Incoming ?? [])
+                        .Select(replica => replica.Node)
+                        .Distinct(),
+                (range, name) => (Node: name, range.Id)
+            )
+            .ToLookup(pair => pair.Node, pair => pair.Id);
 }

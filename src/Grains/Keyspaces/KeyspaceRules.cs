@@ -19,15 +19,25 @@ internal static partial class KeyspaceRules
 
     /// <summary>How many replicas the ranges get. A number that was asked for stays as it is.</summary>
     public static int FactorFor(KeyspaceDescriptor keyspace, int nodes) =>
-        keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor ? Math.Min(DefaultReplicationFactor, nodes) : keyspace.ReplicationFactor;
+        keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor
+            ? Math.Min(DefaultReplicationFactor, nodes)
+            : keyspace.ReplicationFactor;
 
-    /// <summary>Whether the existing keyspace has the wanted configuration. Without a wanted replication factor or wanted regions, any match.</summary>
-    /// <remarks>The regions of a system keyspace are not compared, because the database changes them by itself.</remarks>
+    /// <summary>
+    /// Whether the existing keyspace has the wanted configuration. Without a wanted replication factor or wanted
+    /// regions, any match.
+    /// </summary>
+    /// <remarks>
+    /// The regions of a system keyspace are not compared, because the database changes them by itself.
+    /// </remarks>
     public static bool SameConfiguration(KeyspaceDescriptor existing, KeyspaceDescriptor wanted) =>
         existing.Family == wanted.Family
         && existing.Partitioning == wanted.Partitioning
         && existing.Partitions == wanted.Partitions
-        && (wanted.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor || existing.ReplicationFactor == wanted.ReplicationFactor)
+        && (
+            wanted.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor
+            || existing.ReplicationFactor == wanted.ReplicationFactor
+        )
         && (wanted.Regions is null || wanted.IsSystem || RegionRules.Same(existing.Regions, wanted.Regions))
         && existing.Retention == wanted.Retention
         && existing.Conflict == wanted.Conflict
@@ -39,17 +49,23 @@ internal static partial class KeyspaceRules
     private static string? Problem(KeyspaceDescriptor keyspace)
     {
         if (!NamePattern.IsMatch(keyspace.Name))
-            return $"name is '{keyspace.Name}'; it must be 1 to {KeyspaceLimits.MaxNameLength} of a-z 0-9 - _ . beginning with a letter";
+            return $"name is '{keyspace.Name}'; it must be 1 to {KeyspaceLimits.MaxNameLength} of a-z 0-9 - _ . "
+                + "beginning with a letter";
         if (keyspace.IsSystem)
             return $"name '{keyspace.Name}': names that begin with 'system.' belong to the system";
         if (!Enum.IsDefined(keyspace.Conflict))
             return $"conflict {(int)keyspace.Conflict}: there is no such policy";
         if (keyspace.Partitions is < 1 or > KeyspaceLimits.MaxPartitions)
             return $"partitions is {keyspace.Partitions}; it must be 1 to {KeyspaceLimits.MaxPartitions}";
-        if (keyspace.ReplicationFactor is not (KeyspaceDescriptor.DefaultReplicationFactor or (>= 1 and <= KeyspaceLimits.MaxReplicationFactor)))
-            return $"replicationFactor is {keyspace.ReplicationFactor}; it must be 1 to {KeyspaceLimits.MaxReplicationFactor}";
+        if (
+            keyspace.ReplicationFactor
+            is not (KeyspaceDescriptor.DefaultReplicationFactor or (>= 1 and <= KeyspaceLimits.MaxReplicationFactor))
+        )
+            return $"replicationFactor is {keyspace.ReplicationFactor}; "
+                + $"it must be 1 to {KeyspaceLimits.MaxReplicationFactor}";
         if (keyspace.Retention < KeyspaceLimits.MinRetention || keyspace.Retention > KeyspaceLimits.MaxRetention)
-            return $"retention is {keyspace.Retention}; it must be {KeyspaceLimits.MinRetention} to {KeyspaceLimits.MaxRetention}";
+            return $"retention is {keyspace.Retention}; "
+                + $"it must be {KeyspaceLimits.MinRetention} to {KeyspaceLimits.MaxRetention}";
         if (!Enum.IsDefined(keyspace.DefaultIsolation))
             return $"defaultIsolation is {keyspace.DefaultIsolation}; it must be snapshot or serializable";
         return keyspace.Partitioning == KeyspacePartitioning.Hash ? HashProblem(keyspace) : RangeProblem(keyspace);
@@ -58,8 +74,11 @@ internal static partial class KeyspaceRules
     private static string? FamilyProblem(KeyspaceDescriptor keyspace)
     {
         if (keyspace.Family == KeyspaceFamily.Eventual)
-            return keyspace.Partitioning == KeyspacePartitioning.Hash ? null : "partitioning 'range': keys of an eventual keyspace are spread by their hash; partitioning is 'hash'";
-        return keyspace.Conflict != default ? "conflict: keys of a strong keyspace have one value; only an eventual one has a policy for several"
+            return keyspace.Partitioning == KeyspacePartitioning.Hash
+                ? null
+                : "partitioning 'range': keys of an eventual keyspace are spread by their hash; partitioning is 'hash'";
+        return keyspace.Conflict != default
+                ? "conflict: keys of a strong keyspace have one value; only an eventual one has a policy for several"
             : keyspace.Sloppy ? "sloppy: allowed only in an eventual keyspace"
             : null;
     }
@@ -70,11 +89,13 @@ internal static partial class KeyspaceRules
     private static string? RangeProblem(KeyspaceDescriptor keyspace)
     {
         if (keyspace.Partitions != keyspace.SplitKeys.Count + 1)
-            return $"partitions {keyspace.Partitions}: with partitioning 'range' it is the number of splitKeys plus one, {keyspace.SplitKeys.Count + 1}";
+            return $"partitions {keyspace.Partitions}: "
+                + $"with partitioning 'range' it is the number of splitKeys plus one, {keyspace.SplitKeys.Count + 1}";
         for (var i = 0; i < keyspace.SplitKeys.Count; i++)
         {
             if (keyspace.SplitKeys[i].Length is 0 or > KeyLimits.MaxKeyBytes)
-                return $"splitKeys[{i}] has {keyspace.SplitKeys[i].Length} bytes; it must have 1 to {KeyLimits.MaxKeyBytes}";
+                return $"splitKeys[{i}] has {keyspace.SplitKeys[i].Length} bytes; "
+                    + $"it must have 1 to {KeyLimits.MaxKeyBytes}";
             if (i > 0 && keyspace.SplitKeys[i - 1].AsSpan().SequenceCompareTo(keyspace.SplitKeys[i]) >= 0)
                 return $"splitKeys[{i}]: the keys must ascend";
         }
@@ -82,6 +103,10 @@ internal static partial class KeyspaceRules
         return null;
     }
 
-    [GeneratedRegex("^[a-z][a-z0-9._-]{0,63}$", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 100)]
+    [GeneratedRegex(
+        "^[a-z][a-z0-9._-]{0,63}$",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 100
+    )]
     private static partial Regex NamePattern { get; }
 }

@@ -5,11 +5,18 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Grains.Keyspaces;
 
 /// <summary>Chooses the nodes of ranges on one ring, first choice first.</summary>
-internal delegate IReadOnlyList<IReadOnlyList<string>> RingChoice(HashRing ring, IReadOnlyList<RingRange> ranges, int replicas);
+internal delegate IReadOnlyList<IReadOnlyList<string>> RingChoice(
+    HashRing ring,
+    IReadOnlyList<RingRange> ranges,
+    int replicas
+);
 
 /// <summary>A range that is to be placed.</summary>
 /// <param name="Range">Its position on the rings, and the nodes that hold it.</param>
-/// <param name="Rule">Its rule; null if it stays in the regions in which it is. The regions of an eventual keyspace count instead, if it has any.</param>
+/// <param name="Rule">
+/// Its rule; null if it stays in the regions in which it is. The regions of an eventual keyspace count instead, if it
+/// has any.
+/// </param>
 internal sealed record RuledRange(RingRange Range, HomeRule? Rule)
 {
     /// <summary>The nodes of its readers. A reader that becomes a voter needs no copy.</summary>
@@ -22,13 +29,18 @@ internal sealed record RuledRange(RingRange Range, HomeRule? Rule)
 /// <param name="Parts">The chosen nodes of each region, home first.</param>
 internal sealed record RangeTarget(IReadOnlyList<string> Holders, int Replicas, (HashRing Ring, string[] Nodes)[] Parts)
 {
-    /// <summary>All nodes, preferred leader first. While the right regions have too few nodes, the range keeps replicas where it has them.</summary>
-    public string[] Join() => [.. Parts.SelectMany(part => part.Nodes).Union(Holders, StringComparer.Ordinal).Take(Replicas)];
+    /// <summary>
+    /// All nodes, preferred leader first. While the right regions have too few nodes, the range keeps replicas where it
+    /// has them.
+    /// </summary>
+    public string[] Join() =>
+        [.. Parts.SelectMany(part => part.Nodes).Union(Holders, StringComparer.Ordinal).Take(Replicas)];
 }
 
 /// <summary>
-/// Decides the nodes of ranges from their rules and the rings of the regions, for new keyspaces and for the balancer. Pure. First a range gets its number of replicas in each
-/// region, and then each region's ring chooses the nodes. Only ranges that survive a region ever change their regions without a new rule.
+/// Decides the nodes of ranges from their rules and the rings of the regions, for new keyspaces and for the balancer.
+/// Pure. First a range gets its number of replicas in each region, and then each region's ring chooses the nodes. Only
+/// ranges that survive a region ever change their regions without a new rule.
 /// </summary>
 internal static class RegionPlacement
 {
@@ -39,33 +51,57 @@ internal static class RegionPlacement
     public static int MostInRegion(int voters) => (voters - 1) / 2;
 
     /// <summary>Whether so many voters can be spread over regions with so many nodes.</summary>
-    public static bool CanSpread(int voters, IEnumerable<int> nodes) => nodes.Sum(count => Math.Min(count, MostInRegion(voters))) >= voters;
+    public static bool CanSpread(int voters, IEnumerable<int> nodes) =>
+        nodes.Sum(count => Math.Min(count, MostInRegion(voters))) >= voters;
 
     /// <summary>Places ranges of one keyspace. The result has their order.</summary>
-    public static RangeTarget[] Place(RegionRings rings, KeyspaceDescriptor keyspace, IReadOnlyList<RuledRange> ranges, RingChoice choose)
+    public static RangeTarget[] Place(
+        RegionRings rings,
+        KeyspaceDescriptor keyspace,
+        IReadOnlyList<RuledRange> ranges,
+        RingChoice choose
+    )
     {
         var isMeta = keyspace.Name == SystemKeyspaces.Meta;
         var shares = ranges.Select(range => SharesOf(rings, keyspace, range)).ToArray();
         var parts = shares.Select(share => new (HashRing Ring, string[] Nodes)[share.Regions.Count]).ToArray();
-        var wishes = shares.SelectMany((share, index) => share.Regions.Select((part, place) => (Index: index, Place: place, part.Region, part.Replicas)));
+        var wishes = shares.SelectMany(
+            (share, index) =>
+                share.Regions.Select((part, place) => (Index: index, Place: place, part.Region, part.Replicas))
+        );
 
         // Leaders are spread apart from the followers of other homes, so that each node gets its share of both.
         foreach (var group in wishes.GroupBy(wish => (wish.Region, wish.Replicas, IsHome: wish.Place == 0)))
         {
             var ring = rings.RingOf(group.Key.Region, isMeta);
-            var chosen = choose(ring, [.. group.Select(wish => Within(rings, ring, group.Key.Region, ranges[wish.Index]))], group.Key.Replicas);
+            var chosen = choose(
+                ring,
+                [.. group.Select(wish => Within(rings, ring, group.Key.Region, ranges[wish.Index]))],
+                group.Key.Replicas
+            );
             foreach (var (wish, nodes) in group.Zip(chosen))
                 parts[wish.Index][wish.Place] = (ring, [.. nodes]);
         }
 
-        return [.. ranges.Select((range, index) => new RangeTarget(range.Range.Replicas, shares[index].Replicas, parts[index]))];
+        return
+        [
+            .. ranges.Select(
+                (range, index) => new RangeTarget(range.Range.Replicas, shares[index].Replicas, parts[index])
+            ),
+        ];
     }
 
     /// <summary>The range as one region sees it.</summary>
-    private static RingRange Within(RegionRings rings, HashRing ring, string region, RuledRange range) => range.Range with
-    {
-        Replicas = [.. range.Range.Replicas.Where(name => rings.RegionOf(name) == region).Union(range.Readers.Where(name => ring.TryGetIndex(name, out _)), StringComparer.Ordinal)],
-    };
+    private static RingRange Within(RegionRings rings, HashRing ring, string region, RuledRange range) =>
+        range.Range with
+        {
+            Replicas =
+            [
+                .. range
+                    .Range.Replicas.Where(name => rings.RegionOf(name) == region)
+                    .Union(range.Readers.Where(name => ring.TryGetIndex(name, out _)), StringComparer.Ordinal),
+            ],
+        };
 
     private static Shares SharesOf(RegionRings rings, KeyspaceDescriptor keyspace, RuledRange range)
     {
@@ -74,7 +110,10 @@ internal static class RegionPlacement
             return new Shares(factor * copies.Count, [.. copies.Select(region => (region, factor))]);
         var held = range.Range.Replicas.Select(rings.RegionOf).OfType<string>().ToList();
         if (range.Rule is not { } rule)
-            return new Shares(range.Range.Replicas.Count, [.. held.CountBy(region => region, StringComparer.Ordinal).Select(region => (region.Key, region.Value))]);
+            return new Shares(
+                range.Range.Replicas.Count,
+                [.. held.CountBy(region => region, StringComparer.Ordinal).Select(region => (region.Key, region.Value))]
+            );
         if (rule.Survive == Survival.Region)
             return Spread(rings, keyspace, rule, held);
 
@@ -84,7 +123,10 @@ internal static class RegionPlacement
         return new Shares(replicas, [(rule.Home, replicas)]);
     }
 
-    /// <summary>Takes as few regions as possible. Those that have voters keep them, so a new region gets none unless another one is lost or leaves.</summary>
+    /// <summary>
+    /// Takes as few regions as possible. Those that have voters keep them, so a new region gets none unless another one
+    /// is lost or leaves.
+    /// </summary>
     private static Shares Spread(RegionRings rings, KeyspaceDescriptor keyspace, HomeRule rule, List<string> held)
     {
         var isMeta = keyspace.Name == SystemKeyspaces.Meta;
@@ -96,10 +138,15 @@ internal static class RegionPlacement
             .Concat(isMeta ? rings.WitnessRegions : []);
         var regions = others.Prepend(rule.Home).Union(held, StringComparer.Ordinal).ToList();
         var voters = Math.Max(RegionsToSurvive, keyspace.ReplicationFactor);
-        while (isMeta && voters > RegionsToSurvive && !CanSpread(voters, regions.Select(region => rings.CountActive(region, isMeta))))
+        while (
+            isMeta
+            && voters > RegionsToSurvive
+            && !CanSpread(voters, regions.Select(region => rings.CountActive(region, isMeta)))
+        )
             voters--;
 
-        // A home that is lost keeps a voter, so that the leader returns with it. Other nodes that take nothing keep theirs only if no region has room.
+        // A home that is lost keeps a voter, so that the leader returns with it. Other nodes that take nothing keep
+        // theirs only if no region has room.
         var counts = new int[regions.Count];
         counts[0] = Math.Min(1, Held(rule.Home));
         Fill(region => rings.RingOf(region, isMeta).Nodes.Count);
@@ -109,7 +156,11 @@ internal static class RegionPlacement
         void Fill(Func<string, int> roomOf)
         {
             for (var i = 0; i < counts.Length; i++)
-                counts[i] += Math.Clamp(Math.Min(roomOf(regions[i]), MostInRegion(voters)) - counts[i], 0, voters - counts.Sum());
+                counts[i] += Math.Clamp(
+                    Math.Min(roomOf(regions[i]), MostInRegion(voters)) - counts[i],
+                    0,
+                    voters - counts.Sum()
+                );
         }
     }
 

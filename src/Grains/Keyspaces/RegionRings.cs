@@ -4,7 +4,10 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Grains.Keyspaces;
 
-/// <summary>The nodes of each region that take ranges. Witnesses take only the meta range, and only in a region that has no other nodes. Not thread-safe.</summary>
+/// <summary>
+/// The nodes of each region that take ranges. Witnesses take only the meta range, and only in a region that has no
+/// other nodes. Not thread-safe.
+/// </summary>
 internal sealed class RegionRings
 {
     private readonly Dictionary<string, string> _regionOf;
@@ -19,14 +22,23 @@ internal sealed class RegionRings
     public RegionRings(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, IReadOnlySet<string> lost)
     {
         (_lost, _version) = (lost, snapshot.Catalog.RingVersion);
-        _regionOf = nodes.DistinctBy(node => node.Name, StringComparer.Ordinal).ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal);
-        _active = nodes.Where(node => node.State == NodeState.Active).ToLookup(node => node.Region, StringComparer.Ordinal);
-        var regions = snapshot.Regions.Union(_active.Select(region => region.Key), StringComparer.Ordinal).Where(_active.Contains).ToList();
+        _regionOf = nodes
+            .DistinctBy(node => node.Name, StringComparer.Ordinal)
+            .ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal);
+        _active = nodes
+            .Where(node => node.State == NodeState.Active)
+            .ToLookup(node => node.Region, StringComparer.Ordinal);
+        var regions = snapshot
+            .Regions.Union(_active.Select(region => region.Key), StringComparer.Ordinal)
+            .Where(_active.Contains)
+            .ToList();
         DataRegions = [.. regions.Where(region => _active[region].Any(node => !node.IsWitness))];
         WitnessRegions = [.. regions.Except(DataRegions, StringComparer.Ordinal)];
     }
 
-    /// <summary>The regions with active nodes that hold data, in the order of joining. Lost nodes count: they may come back.</summary>
+    /// <summary>
+    /// The regions with active nodes that hold data, in the order of joining. Lost nodes count: they may come back.
+    /// </summary>
     public IReadOnlyList<string> DataRegions { get; }
 
     /// <summary>The regions whose active nodes are all witnesses.</summary>
@@ -45,11 +57,18 @@ internal sealed class RegionRings
     {
         var key = (region, IsWitness(region, isMeta));
         if (!_rings.TryGetValue(key, out var ring))
-            _rings[key] = ring = new HashRing(_version, Active(region, isMeta).Where(node => !_lost.Contains(node.Name)).Select(node => new RingNode(node.Name, node.Weight)));
+            _rings[key] = ring = new HashRing(
+                _version,
+                Active(region, isMeta)
+                    .Where(node => !_lost.Contains(node.Name))
+                    .Select(node => new RingNode(node.Name, node.Weight))
+            );
         return ring;
     }
 
-    private bool IsWitness(string region, bool isMeta) => isMeta && WitnessRegions.Contains(region, StringComparer.Ordinal);
+    private bool IsWitness(string region, bool isMeta) =>
+        isMeta && WitnessRegions.Contains(region, StringComparer.Ordinal);
 
-    private IEnumerable<NodeRow> Active(string region, bool isMeta) => _active[region].Where(node => node.IsWitness == IsWitness(region, isMeta));
+    private IEnumerable<NodeRow> Active(string region, bool isMeta) =>
+        _active[region].Where(node => node.IsWitness == IsWitness(region, isMeta));
 }

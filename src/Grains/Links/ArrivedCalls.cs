@@ -5,7 +5,10 @@ using Orleans.Serialization.Invocation;
 
 namespace GrainDb.Grains.Links;
 
-/// <summary>Makes calls from other regions in this one. They are never sent on, so two regions that disagree about a grain's home cannot pass a call back and forth.</summary>
+/// <summary>
+/// Makes calls from other regions in this one. They are never sent on, so two regions that disagree about a grain's
+/// home cannot pass a call back and forth.
+/// </summary>
 internal sealed class ArrivedCalls(IGrainFactory grains, IGrainReferenceRuntime runtime)
 {
     private readonly ConditionalWeakTable<IInvokable, FarCall> _arrived = [];
@@ -26,6 +29,12 @@ internal sealed class ArrivedCalls(IGrainFactory grains, IGrainReferenceRuntime 
                 request.SetArgument(index, cancellationToken);
         }
 
-        return runtime.InvokeMethodAsync<object>((GrainReference)grains.GetGrain(call.Grain, call.Interface), request, InvokeMethodOptions.None).AsTask();
+        return runtime
+            .InvokeMethodAsync<object>(
+                (GrainReference)grains.GetGrain(call.Grain, call.Interface),
+                request,
+                InvokeMethodOptions.None
+            )
+            .AsTask();
     }
 }

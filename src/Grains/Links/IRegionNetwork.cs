@@ -1,6 +1,8 @@
 namespace GrainDb.Grains.Links;
 
-/// <summary>What the host knows of other regions, and its way to their nodes. The host authenticates both ends of a connection.</summary>
+/// <summary>
+/// What the host knows of other regions, and its way to their nodes. The host authenticates both ends of a connection.
+/// </summary>
 internal interface IRegionNetwork
 {
     /// <summary>The nodes of other regions, each with its region. Asked several times a second.</summary>
@@ -12,9 +14,14 @@ internal interface IRegionNetwork
     /// <summary>How long each message is held back, so that one machine can show what distance costs.</summary>
     TimeSpan Delay => TimeSpan.Zero;
 
-    /// <summary>Opens a connection. The other node's host passes its end to the function that <see cref="Listen"/> gave it.</summary>
+    /// <summary>
+    /// Opens a connection. The other node's host passes its end to the function that <see cref="Listen"/> gave it.
+    /// </summary>
     Task<Stream> ConnectAsync(string node, CancellationToken cancellationToken);
 
-    /// <summary>Passes connections from other regions to a function, until the result is disposed. The host closes a connection when its task has ended.</summary>
+    /// <summary>
+    /// Passes connections from other regions to a function, until the result is disposed. The host closes a connection
+    /// when its task has ended.
+    /// </summary>
     IDisposable Listen(Func<Stream, Task> serve);
 }

@@ -5,13 +5,21 @@ using Orleans.Serialization;
 
 namespace GrainDb.Grains.Links;
 
-/// <summary>A connection from a node of another region. It makes that node's calls here, and sends the answers back.</summary>
+/// <summary>
+/// A connection from a node of another region. It makes that node's calls here, and sends the answers back.
+/// </summary>
 /// <param name="connection">The connection.</param>
 /// <param name="call">Calls a grain of this region.</param>
 /// <param name="serializer">Orleans' serializer.</param>
-internal sealed class IncomingLink(LinkConnection connection, Func<FarCall, CancellationToken, Task<object?>> call, Serializer serializer)
+internal sealed class IncomingLink(
+    LinkConnection connection,
+    Func<FarCall, CancellationToken, Task<object?>> call,
+    Serializer serializer
+)
 {
-    /// <summary>While bytes arrive, the caller hears something this often. Its pings may wait behind a long frame.</summary>
+    /// <summary>
+    /// While bytes arrive, the caller hears something this often. Its pings may wait behind a long frame.
+    /// </summary>
     private static readonly TimeSpan BeatInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<long, CancellationTokenSource> _running = new();
@@ -49,15 +57,26 @@ internal sealed class IncomingLink(LinkConnection connection, Func<FarCall, Canc
     /// <summary>Reads the body before its first wait. A method that this version lacks fails that call alone.</summary>
     private async Task AnswerAsync(long number, ReadOnlySequence<byte> body)
     {
-        var cancellation = _running[number] = new CancellationTokenSource(); // not disposed: it has no timer, and a late frame may still cancel it
+        // Not disposed: it has no timer, and a late frame may still cancel it.
+        var cancellation = _running[number] = new CancellationTokenSource();
         try
         {
-            connection.Send(FrameKind.Result, number, serializer.SerializeToArray(await call(serializer.Deserialize<FarCall>(body)!, cancellation.Token)));
+            connection.Send(
+                FrameKind.Result,
+                number,
+                serializer.SerializeToArray(await call(serializer.Deserialize<FarCall>(body)!, cancellation.Token))
+            );
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             // A call that ends here by cancellation may have had its effect, and its caller has cancelled nothing.
-            connection.Send(FrameKind.Exception, number, serializer.SerializeToArray<object>(exception is OperationCanceledException ? new TimeoutException(exception.Message) : exception));
+            connection.Send(
+                FrameKind.Exception,
+                number,
+                serializer.SerializeToArray<object>(
+                    exception is OperationCanceledException ? new TimeoutException(exception.Message) : exception
+                )
+            );
         }
         finally
         {

@@ -34,8 +34,9 @@ internal enum FrameKind : byte
 }
 
 /// <summary>
-/// One end of a connection between regions. A frame is the length of its body (4 bytes), its kind (1), the number of its call (8), and the body; numbers are
-/// little-endian. Frames that wait go out in one write. Long bodies go in pieces, one body at a time, and short frames pass them: leases depend on those.
+/// One end of a connection between regions. A frame is the length of its body (4 bytes), its kind (1), the number of
+/// its call (8), and the body; numbers are little-endian. Frames that wait go out in one write. Long bodies go in
+/// pieces, one body at a time, and short frames pass them: leases depend on those.
 /// </summary>
 /// <param name="stream">Belongs to the caller.</param>
 /// <param name="delay">How long each frame is held back.</param>
@@ -48,7 +49,9 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
     private const int HeaderBytes = 13;
     private const int BufferBytes = 64 << 10;
 
-    private readonly Channel<Frame> _outgoing = Channel.CreateUnbounded<Frame>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<Frame> _outgoing = Channel.CreateUnbounded<Frame>(
+        new UnboundedChannelOptions { SingleReader = true }
+    );
     private long _sentAt;
 
     /// <summary>The pieces that have arrived of a long body. Only the reader uses it.</summary>
@@ -60,7 +63,10 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
     /// <summary>How long ago the last frame was queued.</summary>
     public TimeSpan QuietFor => time.GetElapsedTime(Volatile.Read(ref _sentAt));
 
-    /// <summary>Queues a frame. It is dropped if <paramref name="answer"/> has ended before its turn. Returns false if the connection has ended.</summary>
+    /// <summary>
+    /// Queues a frame. It is dropped if <paramref name="answer"/> has ended before its turn. Returns false if the
+    /// connection has ended.
+    /// </summary>
     public bool Send(FrameKind kind, long call = 0, byte[]? body = null, Task? answer = null)
     {
         var now = time.GetTimestamp();
@@ -81,7 +87,8 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
         _outgoing.Writer.TryComplete();
         await ending.CancelAsync();
         await Task.WhenAll(both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return first.Exception?.GetBaseException().Message ?? (first.IsCanceled ? "it was silent" : "the other node closed it");
+        return first.Exception?.GetBaseException().Message
+            ?? (first.IsCanceled ? "it was silent" : "the other node closed it");
     }
 
     private async Task ReadAsync(Receiver receive, Action heard, CancellationToken cancellationToken)
@@ -89,7 +96,7 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
         var reader = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
         try
         {
-            for (var isOpen = true; isOpen;)
+            for (var isOpen = true; isOpen; )
             {
                 var read = await reader.ReadAsync(cancellationToken);
                 var rest = Deliver(read.Buffer, receive);
@@ -114,10 +121,18 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
             bytes.Slice(0, HeaderBytes).CopyTo(header);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
             if (length > BufferBytes || _pieces?.Bytes.WrittenCount > MaxBodyBytes)
-                throw new InvalidDataException($"a frame has more than {BufferBytes} bytes, or its body more than {nameof(MaxBodyBytes)}, {MaxBodyBytes}");
+                throw new InvalidDataException(
+                    $"a frame has more than {BufferBytes} bytes, or its body more than {nameof(MaxBodyBytes)}, "
+                        + $"{MaxBodyBytes}"
+                );
             if (bytes.Length < HeaderBytes + length)
                 break;
-            Assemble((FrameKind)header[4], BinaryPrimitives.ReadInt64LittleEndian(header[5..]), bytes.Slice(HeaderBytes, length), receive);
+            Assemble(
+                (FrameKind)header[4],
+                BinaryPrimitives.ReadInt64LittleEndian(header[5..]),
+                bytes.Slice(HeaderBytes, length),
+                receive
+            );
             bytes = bytes.Slice(HeaderBytes + length);
         }
 
@@ -175,13 +190,19 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
     {
         if (!await _outgoing.Reader.WaitToReadAsync(cancellationToken))
             return false;
-        if (delay > TimeSpan.Zero && _outgoing.Reader.TryPeek(out var next) && delay - time.GetElapsedTime(next.QueuedAt) is { Ticks: > 0 } left)
+        if (
+            delay > TimeSpan.Zero
+            && _outgoing.Reader.TryPeek(out var next)
+            && delay - time.GetElapsedTime(next.QueuedAt) is { Ticks: > 0 } left
+        )
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)), time, cancellationToken);
         return true;
     }
 
     private bool TryTakeDue(out Frame frame) =>
-        _outgoing.Reader.TryPeek(out frame) && (delay == TimeSpan.Zero || time.GetElapsedTime(frame.QueuedAt) >= delay) && _outgoing.Reader.TryRead(out frame);
+        _outgoing.Reader.TryPeek(out frame)
+        && (delay == TimeSpan.Zero || time.GetElapsedTime(frame.QueuedAt) >= delay)
+        && _outgoing.Reader.TryRead(out frame);
 
     private static void Write(ArrayBufferWriter<byte> buffer, Frame frame)
     {
@@ -193,7 +214,13 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
         buffer.Write(frame.Body.Span);
     }
 
-    private readonly record struct Frame(FrameKind Kind, long Call, ReadOnlyMemory<byte> Body, long QueuedAt, Task? Answer)
+    private readonly record struct Frame(
+        FrameKind Kind,
+        long Call,
+        ReadOnlyMemory<byte> Body,
+        long QueuedAt,
+        Task? Answer
+    )
     {
         public bool IsWanted => Answer is not { IsCompleted: true };
     }

@@ -4,7 +4,10 @@ using System.Net.Sockets;
 
 namespace GrainDb.Grains.Links;
 
-/// <summary>The network between regions whose nodes are all in this process. Each node listens on a free port of the loopback address.</summary>
+/// <summary>
+/// The network between regions whose nodes are all in this process. Each node listens on a free port of the loopback
+/// address.
+/// </summary>
 /// <param name="regions">The region of each node.</param>
 /// <param name="delay">What a message takes from one region to another.</param>
 internal sealed class LoopbackRegions(IReadOnlyDictionary<string, string> regions, TimeSpan delay)
@@ -13,9 +16,19 @@ internal sealed class LoopbackRegions(IReadOnlyDictionary<string, string> region
 
     /// <summary>The network as one node has it.</summary>
     public IRegionNetwork Of(string node) =>
-        new Member(_listening, node, regions.Where(other => other.Value != regions[node]).ToDictionary(StringComparer.Ordinal), delay);
+        new Member(
+            _listening,
+            node,
+            regions.Where(other => other.Value != regions[node]).ToDictionary(StringComparer.Ordinal),
+            delay
+        );
 
-    private sealed class Member(ConcurrentDictionary<string, IPEndPoint> listening, string name, IReadOnlyDictionary<string, string> others, TimeSpan delay) : IRegionNetwork
+    private sealed class Member(
+        ConcurrentDictionary<string, IPEndPoint> listening,
+        string name,
+        IReadOnlyDictionary<string, string> others,
+        TimeSpan delay
+    ) : IRegionNetwork
     {
         public IReadOnlyDictionary<string, string> Nodes => others;
 

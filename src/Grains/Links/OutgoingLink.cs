@@ -8,12 +8,23 @@ using Orleans.Serialization;
 namespace GrainDb.Grains.Links;
 
 /// <summary>
-/// This node's connection to one node of another region, with the calls that wait for an answer. It connects again whenever the connection ends. A call is
-/// sent once. The other node counts as up from its hello on, while it is heard.
+/// This node's connection to one node of another region, with the calls that wait for an answer. It connects again
+/// whenever the connection ends. A call is sent once. The other node counts as up from its hello on, while it is heard.
 /// </summary>
-internal sealed class OutgoingLink(string node, string region, IRegionNetwork network, FarNodes far, Serializer serializer, TimeProvider time, ILogger logger)
+internal sealed class OutgoingLink(
+    string node,
+    string region,
+    IRegionNetwork network,
+    FarNodes far,
+    Serializer serializer,
+    TimeProvider time,
+    ILogger logger
+)
 {
-    /// <summary>Time for a connection and its handshakes. TCP asks ever more seldom, so a new attempt finds a link that is back sooner than an old one.</summary>
+    /// <summary>
+    /// Time for a connection and its handshakes. TCP asks ever more seldom, so a new attempt finds a link that is back
+    /// sooner than an old one.
+    /// </summary>
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(250);
@@ -22,7 +33,10 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
     /// <summary>A connection is given up after so many times the silence that makes its node count as down.</summary>
     private const int SilencesUntilNew = 5;
 
-    /// <summary>The timeouts of grain methods are meant for a local network. A long request gets the time that it takes at this rate on top.</summary>
+    /// <summary>
+    /// The timeouts of grain methods are meant for a local network. A long request gets the time that it takes at this
+    /// rate on top.
+    /// </summary>
     private const double SlowestBytesPerSecond = 512 << 10;
 
     private readonly ConcurrentDictionary<long, TaskCompletionSource<object?>> _waiting = new();
@@ -60,7 +74,13 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
         {
             if (!connection.Send(FrameKind.Call, number, body, answer.Task))
                 throw Down();
-            return await answer.Task.WaitAsync(timeout + TimeSpan.FromSeconds(body.Length / SlowestBytesPerSecond), time, cancellationToken).ConfigureAwait(false);
+            return await answer
+                .Task.WaitAsync(
+                    timeout + TimeSpan.FromSeconds(body.Length / SlowestBytesPerSecond),
+                    time,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -156,11 +176,16 @@ internal sealed class OutgoingLink(string node, string region, IRegionNetwork ne
             try
             {
                 var content = serializer.Deserialize<object?>(body);
-                _ = kind == FrameKind.Result ? answer.TrySetResult(content) : answer.TrySetException((Exception)content!);
+                _ =
+                    kind == FrameKind.Result
+                        ? answer.TrySetResult(content)
+                        : answer.TrySetException((Exception)content!);
             }
             catch (Exception exception) when (exception is not OutOfMemoryException)
             {
-                answer.TrySetException(new TimeoutException($"the answer of node {node} cannot be read: {exception.Message}")); // as if none had come
+                answer.TrySetException(
+                    new TimeoutException($"the answer of node {node} cannot be read: {exception.Message}")
+                ); // as if none had come
             }
         }
     }

@@ -7,17 +7,29 @@ using Orleans.Serialization;
 
 namespace GrainDb.Grains.Links;
 
-/// <summary>Keeps a link to every node of the other regions, and takes their links while this node's silo is active. See docs/protocols/regions.md.</summary>
+/// <summary>
+/// Keeps a link to every node of the other regions, and takes their links while this node's silo is active. See
+/// docs/protocols/regions.md.
+/// </summary>
 internal sealed class RegionLinks(
-    IRegionNetwork network, FarNodes far, LiveNodes live, ArrivedCalls arrived, ILocalSiloDetails silo, Serializer serializer, TimeProvider time, ILogger<RegionLinks> logger)
-    : BackgroundLoop
+    IRegionNetwork network,
+    FarNodes far,
+    LiveNodes live,
+    ArrivedCalls arrived,
+    ILocalSiloDetails silo,
+    Serializer serializer,
+    TimeProvider time,
+    ILogger<RegionLinks> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The round of a node that knows no other region.</summary>
     private static readonly TimeSpan IdleRound = TimeSpan.FromSeconds(1);
 
-    /// <summary>A starting node waits this long for its first connections before it takes a region for unreachable.</summary>
+    /// <summary>
+    /// A starting node waits this long for its first connections before it takes a region for unreachable.
+    /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
 
     /// <summary>Regions that start or stop together miss each other for less than this.</summary>
@@ -26,7 +38,10 @@ internal sealed class RegionLinks(
     /// <summary>An incoming connection ends after so many times the silence that makes a node count as down.</summary>
     private const int SilencesUntilClosed = 20;
 
-    private readonly ConcurrentDictionary<string, (OutgoingLink Link, CancellationTokenSource Ending, Task Running)> _links = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<
+        string,
+        (OutgoingLink Link, CancellationTokenSource Ending, Task Running)
+    > _links = new(StringComparer.Ordinal);
     private (IReadOnlySet<string> Regions, TimeSpan For) _unchanged = (FrozenSet<string>.Empty, TimeSpan.Zero);
     private IReadOnlySet<string> _told = FrozenSet<string>.Empty;
 
@@ -54,12 +69,12 @@ internal sealed class RegionLinks(
                 far.IsSettled |= running > StartPatience || _links.All(link => link.Value.Link.HasTried);
                 Tick(passed);
                 timer.Period = _links.IsEmpty ? IdleRound : Round;
-            }
-            while (await timer.WaitForNextTickAsync(stopping));
+            } while (await timer.WaitForNextTickAsync(stopping));
         }
         finally
         {
-            await Task.WhenAll(_links.Keys.Select(EndAsync).Append(listening).ToList()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(_links.Keys.Select(EndAsync).Append(listening).ToList())
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -71,7 +86,10 @@ internal sealed class RegionLinks(
         foreach (var (name, region) in nodes.Where(node => !_links.ContainsKey(node.Key)))
         {
             far.Set(name, new FarNode(region, Silo: null));
-            var (link, ending) = (new OutgoingLink(name, region, network, far, serializer, time, logger), CancellationTokenSource.CreateLinkedTokenSource(stopping));
+            var (link, ending) = (
+                new OutgoingLink(name, region, network, far, serializer, time, logger),
+                CancellationTokenSource.CreateLinkedTokenSource(stopping)
+            );
             _links[name] = (link, ending, Task.Run(() => link.RunAsync(ending.Token), CancellationToken.None));
         }
     }
@@ -86,7 +104,10 @@ internal sealed class RegionLinks(
         far.Remove(name);
     }
 
-    /// <summary>Calls to one silent node go on waiting, because it may only be busy. If its whole region is silent, the link is cut.</summary>
+    /// <summary>
+    /// Calls to one silent node go on waiting, because it may only be busy. If its whole region is silent, the link is
+    /// cut.
+    /// </summary>
     private void Tick(TimeSpan passed)
     {
         foreach (var (_, (link, _, _)) in _links)
@@ -95,7 +116,9 @@ internal sealed class RegionLinks(
         var unreachable = live.UnreachableRegions;
         foreach (var (_, (link, _, _)) in _links.Where(link => unreachable.Contains(link.Value.Link.Region)))
             link.GiveCallsUp();
-        _unchanged = unreachable.SetEquals(_unchanged.Regions) ? (unreachable, _unchanged.For + passed) : (unreachable, TimeSpan.Zero);
+        _unchanged = unreachable.SetEquals(_unchanged.Regions)
+            ? (unreachable, _unchanged.For + passed)
+            : (unreachable, TimeSpan.Zero);
         if (_unchanged.For < WorthTelling || unreachable.SetEquals(_told))
             return;
         foreach (var region in unreachable.Except(_told, StringComparer.Ordinal))
@@ -105,7 +128,10 @@ internal sealed class RegionLinks(
         _told = unreachable;
     }
 
-    /// <summary>A silo that is not active drops calls. So other regions reach this node exactly as long as its own region counts it as up.</summary>
+    /// <summary>
+    /// A silo that is not active drops calls. So other regions reach this node exactly as long as its own region counts
+    /// it as up.
+    /// </summary>
     private async Task ListenAsync(CancellationToken stopping)
     {
         using var timer = new SharedTimer(Round / 2, time);
@@ -115,7 +141,12 @@ internal sealed class RegionLinks(
         using var active = new CancellationTokenSource();
         var ended = active.Token;
         using var listening = network.Listen(stream =>
-            new IncomingLink(new LinkConnection(stream, network.Delay, time), arrived.CallAsync, serializer).RunAsync(silo.SiloAddress, network.Silence * SilencesUntilClosed, ended));
+            new IncomingLink(new LinkConnection(stream, network.Delay, time), arrived.CallAsync, serializer).RunAsync(
+                silo.SiloAddress,
+                network.Silence * SilencesUntilClosed,
+                ended
+            )
+        );
         try
         {
             while (live.IsActive(silo.SiloAddress))
@@ -126,7 +157,8 @@ internal sealed class RegionLinks(
         }
         finally
         {
-            // A connection that outlives its host answers pings and no calls, so the other node would never make a new one.
+            // A connection that outlives its host answers pings and no calls, so the other node would never make a new
+            // one.
             await active.CancelAsync();
         }
     }

@@ -1,14 +1,19 @@
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// The speed at which a node writes checkpoints: slow enough to leave the disk to the logs, and fast enough to keep up with them. A checkpoint is about as
-/// large as the log that was written since the previous one. So a multiple of the logging rate is enough, for any number of ranges. Without this limit, three
-/// nodes on one disk slowed each sync of a log from 0.3 ms to between 8 and 23 ms, and the p99 of puts rose to between 120 and 430 ms for some seconds.
+/// The speed at which a node writes checkpoints: slow enough to leave the disk to the logs, and fast enough to keep up
+/// with them. A checkpoint is about as large as the log that was written since the previous one. So a multiple of the
+/// logging rate is enough, for any number of ranges. Without this limit, three nodes on one disk slowed each sync of a
+/// log from 0.3 ms to between 8 and 23 ms, and the p99 of puts rose to between 120 and 430 ms for some seconds.
 /// </summary>
 /// <param name="leastBytesPerSecond">The minimum rate, for times in which little is logged.</param>
 /// <param name="logged">All open replicas, each with the bytes that it has logged since it was opened.</param>
 /// <param name="time">Measures the rate of logging.</param>
-internal sealed class CheckpointRate(long leastBytesPerSecond, Func<IEnumerable<(object Replica, long Logged)>> logged, TimeProvider time)
+internal sealed class CheckpointRate(
+    long leastBytesPerSecond,
+    Func<IEnumerable<(object Replica, long Logged)>> logged,
+    TimeProvider time
+)
 {
     /// <summary>Bytes of checkpoints for each logged byte.</summary>
     public const int Multiple = 4;

@@ -9,10 +9,16 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Writes a checkpoint of each log that has grown or has <see cref="ForeignKeys"/>, one at a time and at a limited rate. Separate from
-/// <see cref="RangeMaintenance"/>, which must not wait for checkpoints.
+/// Writes a checkpoint of each log that has grown or has <see cref="ForeignKeys"/>, one at a time and at a limited
+/// rate. Separate from <see cref="RangeMaintenance"/>, which must not wait for checkpoints.
 /// </summary>
-internal sealed class DueCheckpoints(NodeReplicas replicas, MetaCache meta, StorageOptions options, TimeProvider time, ILogger<DueCheckpoints> logger) : BackgroundLoop
+internal sealed class DueCheckpoints(
+    NodeReplicas replicas,
+    MetaCache meta,
+    StorageOptions options,
+    TimeProvider time,
+    ILogger<DueCheckpoints> logger
+) : BackgroundLoop
 {
     protected override ILogger Logger => logger;
 
@@ -38,14 +44,26 @@ internal sealed class DueCheckpoints(NodeReplicas replicas, MetaCache meta, Stor
     {
         foreach (var slot in replicas.Open)
         {
-            if (!stopping.IsCancellationRequested && slot is { Logged: { } replica, Checkpoints: { } checkpoints } && IsDue(replica))
+            if (
+                !stopping.IsCancellationRequested
+                && slot is { Logged: { } replica, Checkpoints: { } checkpoints }
+                && IsDue(replica)
+            )
                 await checkpoints.WhenDueAsync(bytesPerSecond, stopping);
         }
     }
 
     private bool IsDue(ILoggedReplica replica) =>
-        replica.ShouldCheckpoint() || (replica is RangeReplica strong && ForeignKeys.WouldBeCopied(meta.Current, strong) && strong.UnfinishedSplit is null);
+        replica.ShouldCheckpoint()
+        || (
+            replica is RangeReplica strong
+            && ForeignKeys.WouldBeCopied(meta.Current, strong)
+            && strong.UnfinishedSplit is null
+        );
 
     private IEnumerable<(object Replica, long Logged)> Logged() =>
-        replicas.Open.Select(slot => slot.Logged).OfType<ILoggedReplica>().Select(replica => ((object)replica, replica.LoggedBytes));
+        replicas
+            .Open.Select(slot => slot.Logged)
+            .OfType<ILoggedReplica>()
+            .Select(replica => ((object)replica, replica.LoggedBytes));
 }

@@ -11,10 +11,18 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Splits ranges that are led here when they are too large, or too busy for too long. A busy one is split in the middle of its requests, unless most of
-/// them are for one key: that key would be as busy as before. A range that lies under several rules is split where they meet.
+/// Splits ranges that are led here when they are too large, or too busy for too long. A busy one is split in the middle
+/// of its requests, unless most of them are for one key: that key would be as busy as before. A range that lies under
+/// several rules is split where they meet.
 /// </summary>
-internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache meta, RangeSplits splits, TimeProvider time, ILogger<DueSplits> logger) : BackgroundLoop
+internal sealed class DueSplits(
+    NodeOptions node,
+    LocalRanges local,
+    MetaCache meta,
+    RangeSplits splits,
+    TimeProvider time,
+    ILogger<DueSplits> logger
+) : BackgroundLoop
 {
     /// <summary>A key with this part of a range's requests keeps it from being split.</summary>
     public const double MostOfOneKey = 0.5;
@@ -54,7 +62,10 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
         var now = (At: time.GetTimestamp(), Used: Environment.CpuUsage.TotalTime);
         var cores = (now.Used - _last.Used) / time.GetElapsedTime(_last.At, now.At);
         _last = now;
-        var rates = local.All.Where(leader => leader is { IsStopped: false, HasLease: true }).Select(leader => (Leader: leader, Rate: leader.RequestsPerSecond)).ToList();
+        var rates = local
+            .All.Where(leader => leader is { IsStopped: false, HasLease: true })
+            .Select(leader => (Leader: leader, Rate: leader.RequestsPerSecond))
+            .ToList();
         RequestsPerSecond[node.DataDirectory] = rates.Sum(entry => entry.Rate);
         var total = RequestsPerSecond.Values.Sum();
         foreach (var (leader, rate) in rates)
@@ -70,7 +81,10 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
                 _busySince.Remove(leader.Range);
             else if (!_busySince.TryGetValue(leader.Range, out var since))
                 _busySince[leader.Range] = now.At;
-            else if (time.GetElapsedTime(since, now.At) >= node.SplitAfter && leader.Heat is { Share: < MostOfOneKey } heat)
+            else if (
+                time.GetElapsedTime(since, now.At) >= node.SplitAfter
+                && leader.Heat is { Share: < MostOfOneKey } heat
+            )
                 await SplitAsync(leader, heat.Middle.ToArray(), "busy", stopping);
             if (!leader.IsStopped && leader.Replica.GetFigures().PayloadBytes > node.MaxRangeBytes)
                 await SplitAsync(leader, key: null, "large", stopping);
@@ -83,20 +97,38 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
         }
     }
 
-    /// <summary>The middle one of the keys at which rules meet inside a range, so that both parts go on at once. Null while the range cannot be split.</summary>
+    /// <summary>
+    /// The middle one of the keys at which rules meet inside a range, so that both parts go on at once. Null while the
+    /// range cannot be split.
+    /// </summary>
     private byte[]? FindCut(RangeLeader leader) =>
-        meta.Current is { } snapshot && snapshot.FindRange(leader.Range) is { } range && snapshot.FindActive(range.Keyspace)?.CutsInside(range) is [_, ..] cuts
-        && snapshot.FindSplit(range.Id) is null && snapshot.FindSplitInto(range.Id) is null && snapshot.FindMove(range.Id) is not { IsReached: false }
+        meta.Current is { } snapshot
+        && snapshot.FindRange(leader.Range) is { } range
+        && snapshot.FindActive(range.Keyspace)?.CutsInside(range) is [_, ..] cuts
+        && snapshot.FindSplit(range.Id) is null
+        && snapshot.FindSplitInto(range.Id) is null
+        && snapshot.FindMove(range.Id) is not { IsReached: false }
             ? cuts[cuts.Length / 2]
             : null;
 
-    private Task SplitAsync(RangeLeader leader, byte[]? key, string why, CancellationToken stopping) => SplitAsync(leader, key, why, PauseAfterFailure, stopping);
+    private Task SplitAsync(RangeLeader leader, byte[]? key, string why, CancellationToken stopping) =>
+        SplitAsync(leader, key, why, PauseAfterFailure, stopping);
 
-    private async Task SplitAsync(RangeLeader leader, byte[]? key, string why, TimeSpan pause, CancellationToken stopping)
+    private async Task SplitAsync(
+        RangeLeader leader,
+        byte[]? key,
+        string why,
+        TimeSpan pause,
+        CancellationToken stopping
+    )
     {
         if (_failed.TryGetValue(leader.Range, out var failed) && time.GetElapsedTime(failed) < pause)
             return;
-        if (meta.Current is not { } snapshot || snapshot.FindRange(leader.Range) is not { } range || snapshot.FindActive(range.Keyspace) is not { Keyspace.IsSystem: false })
+        if (
+            meta.Current is not { } snapshot
+            || snapshot.FindRange(leader.Range) is not { } range
+            || snapshot.FindActive(range.Keyspace) is not { Keyspace.IsSystem: false }
+        )
             return;
 
         try
@@ -105,7 +137,8 @@ internal sealed class DueSplits(NodeOptions node, LocalRanges local, MetaCache m
             await splits.SplitAsync(leader, key, stopping);
             _busySince.Remove(leader.Range);
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             _failed[leader.Range] = time.GetTimestamp();
             DueSplitsLog.NotSplit(logger, leader.Range, exception.Message);

@@ -11,13 +11,21 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Hands over the node's leaderships when the node begins to stop, while it is still a full member of the cluster. A silo that shuts down drops calls that are
-/// on their way to it, and their callers cannot know the outcome. So the node first stops campaigning and tells the others, which would hand leaderships back
-/// to it otherwise. Then it transfers every leadership, and waits until its own replicas follow the new leaders.
+/// Hands over the node's leaderships when the node begins to stop, while it is still a full member of the cluster. A
+/// silo that shuts down drops calls that are on their way to it, and their callers cannot know the outcome. So the node
+/// first stops campaigning and tells the others, which would hand leaderships back to it otherwise. Then it transfers
+/// every leadership, and waits until its own replicas follow the new leaders.
 /// </summary>
 internal sealed class LeaderDrain(
-    NodeOptions node, ReplicaHost host, LeaderHandover handover, MetaCache meta, LiveNodes live, IGrainFactory grains, TimeProvider time, ILogger<LeaderDrain> logger)
-    : ILifecycleParticipant<ISiloLifecycle>
+    NodeOptions node,
+    ReplicaHost host,
+    LeaderHandover handover,
+    MetaCache meta,
+    LiveNodes live,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<LeaderDrain> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>How long the other nodes may take to hear that this one stops.</summary>
     private static readonly TimeSpan NoticePatience = TimeSpan.FromMilliseconds(300);
@@ -25,7 +33,10 @@ internal sealed class LeaderDrain(
     /// <summary>After this time the node stops even if it still leads ranges. Their leases then expire.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
 
-    /// <summary>The same when a long request has used up the host's time to stop. To successors that have everything, leaderships go in milliseconds.</summary>
+    /// <summary>
+    /// The same when a long request has used up the host's time to stop. To successors that have everything,
+    /// leaderships go in milliseconds.
+    /// </summary>
     private static readonly TimeSpan LatePatience = TimeSpan.FromMilliseconds(300);
 
     /// <summary>How long this node's replica may take to hear from an elected successor.</summary>
@@ -34,12 +45,14 @@ internal sealed class LeaderDrain(
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Rounds to wait after the last handover, for calls that were sent here before their senders knew the new leader. Also where this node led nothing, because
-    /// another leader may just have named it as the next. Rounds are counted instead of time, so that a process that was suspended does not stop too early.
+    /// Rounds to wait after the last handover, for calls that were sent here before their senders knew the new leader.
+    /// Also where this node led nothing, because another leader may just have named it as the next. Rounds are counted
+    /// instead of time, so that a process that was suspended does not stop too early.
     /// </summary>
     private const int LastRounds = 10;
 
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(nameof(LeaderDrain), NodeStage.Drain, _ => Task.CompletedTask, StopAsync);
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(nameof(LeaderDrain), NodeStage.Drain, _ => Task.CompletedTask, StopAsync);
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -49,13 +62,23 @@ internal sealed class LeaderDrain(
         var isLate = cancellationToken.IsCancellationRequested;
         var started = time.GetTimestamp();
         using var limit = new CancellationTokenSource(isLate ? LatePatience : Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(isLate ? CancellationToken.None : cancellationToken, limit.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(
+            isLate ? CancellationToken.None : cancellationToken,
+            limit.Token
+        );
         var (count, left) = (0, 0);
         try
         {
             // Repeat, because this node may still win an election that had already begun.
             var known = new HashSet<RangeLeader>();
-            while (host.Open.Select(slot => slot.Leader).OfType<RangeLeader>().Where(leader => !leader.IsStopped && known.Add(leader)).ToList() is [_, ..] leaders)
+            while (
+                host
+                    .Open.Select(slot => slot.Leader)
+                    .OfType<RangeLeader>()
+                    .Where(leader => !leader.IsStopped && known.Add(leader))
+                    .ToList()
+                    is [_, ..] leaders
+            )
             {
                 var handed = await Task.WhenAll(leaders.Select(leader => HandOverAsync(leader, either.Token)));
                 count += handed.Count(isLed => isLed is not null);
@@ -74,11 +97,15 @@ internal sealed class LeaderDrain(
             ReplicaHostLog.Drained(logger, count, (long)time.GetElapsedTime(started).TotalMilliseconds, left);
     }
 
-    /// <summary>A node of an earlier version does not know the call. It may hand a range back, and takes it again when this node refuses.</summary>
+    /// <summary>
+    /// A node of an earlier version does not know the call. It may hand a range back, and takes it again when this node
+    /// refuses.
+    /// </summary>
     private async Task TellAsync(List<string> others)
     {
         var told = Task.WhenAll(others.Select(name => grains.GetGrain<INodeGrain>(name).NoteStoppingAsync(node.Name)));
-        await told.WaitAsync(NoticePatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await told.WaitAsync(NoticePatience, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         told.Ignore();
     }
 
@@ -115,13 +142,18 @@ internal sealed class LeaderDrain(
         return true;
     }
 
-    /// <summary>The range's other live voters in the order in which they are asked: those that may lead and are up to date come first.</summary>
+    /// <summary>
+    /// The range's other live voters in the order in which they are asked: those that may lead and are up to date come
+    /// first.
+    /// </summary>
     private List<string> SuccessorsOf(RangeLeader leader) =>
-    [
-        .. (meta.Find(leader.Range)?.Replicas ?? [])
-            .Where(replica => replica.Id != leader.Replica.Options.Incarnation && live.Find(replica.Node) is not null)
-            .OrderByDescending(replica => live.CanLead(replica.Node))
-            .ThenByDescending(replica => leader.IsCaughtUp(replica.Id))
-            .Select(replica => replica.Node),
-    ];
+        [
+            .. (meta.Find(leader.Range)?.Replicas ?? [])
+                .Where(replica =>
+                    replica.Id != leader.Replica.Options.Incarnation && live.Find(replica.Node) is not null
+                )
+                .OrderByDescending(replica => live.CanLead(replica.Node))
+                .ThenByDescending(replica => leader.IsCaughtUp(replica.Id))
+                .Select(replica => replica.Node),
+        ];
 }

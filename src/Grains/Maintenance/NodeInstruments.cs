@@ -11,82 +11,133 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>Metrics of a node's replicas, clock and change feeds.</summary>
-internal sealed class NodeInstruments(NodeOptions node, ReplicaHost host, NodeReplicas replicas, HybridLogicalClock clock, ClockWatch clocks, ChangeFeed feeds, DatabaseTime time) : NodeMeter(node)
+internal sealed class NodeInstruments(
+    NodeOptions node,
+    ReplicaHost host,
+    NodeReplicas replicas,
+    HybridLogicalClock clock,
+    ClockWatch clocks,
+    ChangeFeed feeds,
+    DatabaseTime time
+) : NodeMeter(node)
 {
     protected override void Observe(Meter meter)
     {
         meter.CreateObservableGauge(
             "graindb.range.unavailable",
-            () => replicas.Report().Replicas.Count(replica => replica.State is ReplicaState.Broken or ReplicaState.ReadOnly),
+            () =>
+                replicas
+                    .Report()
+                    .Replicas.Count(replica => replica.State is ReplicaState.Broken or ReplicaState.ReadOnly),
             "{range}",
-            "Replicas of this node that are broken or read-only.");
+            "Replicas of this node that are broken or read-only."
+        );
         meter.CreateObservableGauge("graindb.range.loaded", () => host.Open.Count(), "{range}", "Replicas in memory.");
         meter.CreateObservableGauge(
             "graindb.replica.lag",
             LargestLag,
             "{record}",
-            "The largest number of records that a voter of a range led here still lacks.");
+            "The largest number of records that a voter of a range led here still lacks."
+        );
         meter.CreateObservableGauge(
             "graindb.range.hot_key",
             HotKeys,
             "1",
-            "Part of the requests of a range led here that one key has, where it is most of them. GET /v1/ranges/{id} names the key.");
+            "Part of the requests of a range led here that one key has, where it is most of them. "
+                + "GET /v1/ranges/{id} names the key."
+        );
         meter.CreateObservableGauge(
             "graindb.mvcc.allocated",
             () => host.Open.Sum(slot => slot.Replica?.GetFigures().AllocatedBytes ?? 0),
             "By",
-            "Memory of the version chains.");
+            "Memory of the version chains."
+        );
         meter.CreateObservableGauge(
             "graindb.gc.threshold.age",
             () => OldestThresholdAge().TotalSeconds,
             "s",
-            "Age of the oldest GC threshold of a range in memory that has one.");
+            "Age of the oldest GC threshold of a range in memory that has one."
+        );
         meter.CreateObservableGauge(
             "graindb.txn.undecided",
             () => host.Open.Sum(slot => slot.Leader?.Decisions.Undecided ?? 0),
             "{transaction}",
-            "Prepared transactions without a decision in ranges led here. A transaction counts once for each range.");
+            "Prepared transactions without a decision in ranges led here. A transaction counts once for each range."
+        );
         meter.CreateObservableGauge(
             "graindb.txn.unsettled",
             () => host.Open.Sum(slot => slot.Leader?.Decisions.Unsettled ?? 0),
             "{transaction}",
-            "Commits decided by ranges led here that other ranges have not all confirmed.");
-        meter.CreateObservableGauge("graindb.watch.streams", () => feeds.Open, "{stream}", "Open change feeds on this node.");
+            "Commits decided by ranges led here that other ranges have not all confirmed."
+        );
+        meter.CreateObservableGauge(
+            "graindb.watch.streams",
+            () => feeds.Open,
+            "{stream}",
+            "Open change feeds on this node."
+        );
         meter.CreateObservableGauge(
             "graindb.range.watchers",
             () => host.Open.Sum(slot => slot.Leader?.Changes.Watchers ?? 0),
             "{call}",
-            "Calls that wait for a change in a range led here.");
+            "Calls that wait for a change in a range led here."
+        );
         meter.CreateObservableCounter(
-            "graindb.clock.refused", () => clock.RefusedCount, "{timestamp}", "Timestamps refused because they were too far in the future.");
+            "graindb.clock.refused",
+            () => clock.RefusedCount,
+            "{timestamp}",
+            "Timestamps refused because they were too far in the future."
+        );
         meter.CreateObservableGauge(
             "graindb.clock.offset",
-            () => clocks.Verdict.Offsets.Select(offset => new Measurement<double>(offset.Ahead.TotalSeconds, new KeyValuePair<string, object?>("peer", offset.Node))),
+            () =>
+                clocks.Verdict.Offsets.Select(offset => new Measurement<double>(
+                    offset.Ahead.TotalSeconds,
+                    new KeyValuePair<string, object?>("peer", offset.Node)
+                )),
             "s",
-            "How far the wall clock of each node is ahead of the median of all, as this node measured it.");
+            "How far the wall clock of each node is ahead of the median of all, as this node measured it."
+        );
         meter.CreateObservableGauge(
-            "graindb.clock.lead", () => clock.Lead.TotalSeconds, "s", "How far timestamps are ahead of the nodes' wall clocks.");
+            "graindb.clock.lead",
+            () => clock.Lead.TotalSeconds,
+            "s",
+            "How far timestamps are ahead of the nodes' wall clocks."
+        );
     }
 
-    private IEnumerable<Measurement<double>> HotKeys() => host.Open
-        .Where(slot => slot.Leader is { IsStopped: false, Heat.Share: >= DueSplits.MostOfOneKey })
-        .Select(slot => new Measurement<double>(slot.Leader!.Heat?.Share ?? 0, new KeyValuePair<string, object?>("range", slot.Range.Value)))
-        .DefaultIfEmpty(new Measurement<double>(0)); // without it, the metric would appear with the first hot key
+    private IEnumerable<Measurement<double>> HotKeys() =>
+        host
+            .Open.Where(slot => slot.Leader is { IsStopped: false, Heat.Share: >= DueSplits.MostOfOneKey })
+            .Select(slot => new Measurement<double>(
+                slot.Leader!.Heat?.Share ?? 0,
+                new KeyValuePair<string, object?>("range", slot.Range.Value)
+            ))
+            .DefaultIfEmpty(new Measurement<double>(0)); // without it, the metric would appear with the first hot key
 
-    private long LargestLag() => host.Open
-        .Select(slot => slot.Leader is { IsStopped: false, HasLease: true } leader ? LagOf(leader) : 0)
-        .DefaultIfEmpty()
-        .Max();
+    private long LargestLag() =>
+        host
+            .Open.Select(slot => slot.Leader is { IsStopped: false, HasLease: true } leader ? LagOf(leader) : 0)
+            .DefaultIfEmpty()
+            .Max();
 
     private static long LagOf(RangeLeader leader)
     {
         var last = (long)leader.Replica.GetFigures().LastLsn.Value;
-        return leader.Peers.Where(peer => !leader.Readers.Contains(peer.Replica)).Select(peer => Math.Max(0, last - (long)peer.Match.Value)).DefaultIfEmpty().Max();
+        return leader
+            .Peers.Where(peer => !leader.Readers.Contains(peer.Replica))
+            .Select(peer => Math.Max(0, last - (long)peer.Match.Value))
+            .DefaultIfEmpty()
+            .Max();
     }
 
     private TimeSpan OldestThresholdAge()
     {
-        var thresholds = replicas.Report().Replicas.Where(replica => !replica.GcThreshold.IsZero).Select(replica => replica.GcThreshold.ToTime()).ToList();
+        var thresholds = replicas
+            .Report()
+            .Replicas.Where(replica => !replica.GcThreshold.IsZero)
+            .Select(replica => replica.GcThreshold.ToTime())
+            .ToList();
         return thresholds.Count == 0 ? TimeSpan.Zero : time.GetUtcNow() - thresholds.Min();
     }
 }

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Collects garbage, and unloads replicas that are idle. Above the memory budget it unloads the longest idle replicas early. It does one thing at a time, so
-/// that it never uses more than one core.
+/// Collects garbage, and unloads replicas that are idle. Above the memory budget it unloads the longest idle replicas
+/// early. It does one thing at a time, so that it never uses more than one core.
 /// </summary>
 internal sealed class RangeMaintenance(
     ReplicaHost host,
@@ -20,7 +20,8 @@ internal sealed class RangeMaintenance(
     GarbageCollection garbage,
     StorageOptions options,
     TimeProvider time,
-    ILogger<RangeMaintenance> logger) : BackgroundLoop
+    ILogger<RangeMaintenance> logger
+) : BackgroundLoop
 {
     /// <summary>Above the memory budget a replica is unloaded only after it has been idle for this long.</summary>
     private static readonly TimeSpan LeastIdle = TimeSpan.FromSeconds(1);
@@ -37,7 +38,8 @@ internal sealed class RangeMaintenance(
                 await CollectGarbageAsync(stopping);
                 await UnloadAsync(stopping);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 // A range that is deleted during the round must not prevent the maintenance of others.
                 RangeMaintenanceLog.RoundFailed(logger, exception);
@@ -51,13 +53,18 @@ internal sealed class RangeMaintenance(
         {
             if (slot is { Leader: null, Replica: { } follower })
                 GarbageCollection.CollectSlice(follower);
-            if (stopping.IsCancellationRequested || slot.Leader is not { IsStopped: false } leader || !garbage.IsDue(leader, options.ShortestCollectionInterval))
+            if (
+                stopping.IsCancellationRequested
+                || slot.Leader is not { IsStopped: false } leader
+                || !garbage.IsDue(leader, options.ShortestCollectionInterval)
+            )
                 continue;
             try
             {
                 await garbage.CollectAsync(leader);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 RangeMaintenanceLog.CollectionFailed(logger, exception, slot.Range);
             }
@@ -66,7 +73,10 @@ internal sealed class RangeMaintenance(
 
     private async Task UnloadAsync(CancellationToken stopping)
     {
-        var open = replicas.Open.Select(slot => (slot.Range, Idle: slot.IdleFor, Bytes: slot.Logged?.AllocatedBytes ?? 0)).OrderByDescending(entry => entry.Idle).ToList();
+        var open = replicas
+            .Open.Select(slot => (slot.Range, Idle: slot.IdleFor, Bytes: slot.Logged?.AllocatedBytes ?? 0))
+            .OrderByDescending(entry => entry.Idle)
+            .ToList();
         var inMemory = open.Sum(entry => entry.Bytes);
         foreach (var (range, idle, bytes) in open)
         {
@@ -79,8 +89,11 @@ internal sealed class RangeMaintenance(
         }
     }
 
-    /// <summary>Such a range needs a leader at all times, who wakes its sagas. It would be loaded again at once.</summary>
-    private bool HasSagas(RangeId range) => meta.Find(range) is { } descriptor && SystemKeyspaces.HasSagas(descriptor.Keyspace);
+    /// <summary>
+    /// Such a range needs a leader at all times, who wakes its sagas. It would be loaded again at once.
+    /// </summary>
+    private bool HasSagas(RangeId range) =>
+        meta.Find(range) is { } descriptor && SystemKeyspaces.HasSagas(descriptor.Keyspace);
 }
 
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>

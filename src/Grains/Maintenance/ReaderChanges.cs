@@ -9,16 +9,20 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Keeps the readers of ranges that are led here as their rules say. The range's row is authoritative: (1) the leader has new replicas created; (2) one write to the meta
-/// range names them as readers, and lists those that go as leaving; (3) the leader sends its log to the readers of the row; (4) <see cref="VoterChanges"/> deletes
-/// the leaving ones. A crash after (1) leaves an empty replica, which the next leader uses or replaces.
+/// Keeps the readers of ranges that are led here as their rules say. The range's row is authoritative: (1) the leader
+/// has new replicas created; (2) one write to the meta range names them as readers, and lists those that go as leaving;
+/// (3) the leader sends its log to the readers of the row; (4) <see cref="VoterChanges"/> deletes the leaving ones. A
+/// crash after (1) leaves an empty replica, which the next leader uses or replaces.
 /// </summary>
-internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges voters, ILogger<ReaderChanges> logger) : IDisposable
+internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges voters, ILogger<ReaderChanges> logger)
+    : IDisposable
 {
     /// <summary>With an older view the meta range is probably out of reach, and no row could be written.</summary>
     private static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(3);
 
-    /// <summary>Changes that wait for their write. The meta range takes one write at a time, so all that wait go together.</summary>
+    /// <summary>
+    /// Changes that wait for their write. The meta range takes one write at a time, so all that wait go together.
+    /// </summary>
     private readonly ConcurrentDictionary<RangeId, Change> _waiting = new();
     private readonly SemaphoreSlim _writing = new(1, 1);
 
@@ -35,22 +39,37 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
 
     /// <summary>What this leader should do about its readers next; null for nothing.</summary>
     public Func<CancellationToken, Task>? FindWork(RangeLeader leader) =>
-        meta.Current is { Regions.Count: > 1 } snapshot && meta.Age < MaxViewAge && Plan(snapshot, leader) is not null ? stopping => ChangeAsync(leader, stopping) : null;
+        meta.Current is { Regions.Count: > 1 } snapshot && meta.Age < MaxViewAge && Plan(snapshot, leader) is not null
+            ? stopping => ChangeAsync(leader, stopping)
+            : null;
 
     public void Dispose() => _writing.Dispose();
 
     /// <returns>Null if nothing should change now. A change of the voters and a split go first.</returns>
     private ReaderStep? Plan(MetaSnapshot snapshot, RangeLeader leader)
     {
-        if (leader.Range == RangeId.Meta || snapshot.FindRange(leader.Range) is not { } range || snapshot.FindActive(range.Keyspace) is null)
+        if (
+            leader.Range == RangeId.Meta
+            || snapshot.FindRange(leader.Range) is not { } range
+            || snapshot.FindActive(range.Keyspace) is null
+        )
             return null;
         if (range.Readers is null && snapshot.RuleOf(range) is not { Readers.Count: > 0 })
             return null;
         var step = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf).Next();
         if (step.Add.Length > 0 && ForeignKeys.WouldBeCopied(snapshot, leader.Replica))
             return null;
-        var isSettled = leader is { HasLease: true, HasSettledVoters: true } && snapshot.FindSplit(range.Id) is null && snapshot.FindSplitInto(range.Id) is null;
-        return !step.IsEmpty && isSettled && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters) && snapshot.AllNodesKnow(NodeRow.KnowsRegions) ? step : null;
+        var isSettled =
+            leader is { HasLease: true, HasSettledVoters: true }
+            && snapshot.FindSplit(range.Id) is null
+            && snapshot.FindSplitInto(range.Id) is null;
+        return
+            !step.IsEmpty
+            && isSettled
+            && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters)
+            && snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+            ? step
+            : null;
     }
 
     private async Task ChangeAsync(RangeLeader leader, CancellationToken stopping)
@@ -61,7 +80,9 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
             if (Plan(snapshot, leader) is not { } step)
                 return;
             var range = snapshot.FindRange(leader.Range)!;
-            var created = await Task.WhenAll(step.Add.Select(name => TryCreateAsync(leader, name, range.ReaderOn(name)?.Id)));
+            var created = await Task.WhenAll(
+                step.Add.Select(name => TryCreateAsync(leader, name, range.ReaderOn(name)?.Id))
+            );
             _waiting[leader.Range] = new Change(leader, [.. created.OfType<ReplicaDescriptor>()]);
             await _writing.WaitAsync(stopping);
             try
@@ -73,7 +94,8 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
                 _writing.Release();
             }
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             ReaderChangesLog.NotChanged(logger, leader.Range, exception.Message);
         }
@@ -88,14 +110,21 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            ReaderChangesLog.NotChanged(logger, leader.Range, $"node {name} has created no reader: {exception.Message}");
+            ReaderChangesLog.NotChanged(
+                logger,
+                leader.Range,
+                $"node {name} has created no reader: {exception.Message}"
+            );
             return null;
         }
     }
 
     private async Task RecordAsync(CancellationToken stopping)
     {
-        var changes = _waiting.Keys.Select(range => _waiting.TryRemove(range, out var change) ? change : null).OfType<Change>().ToList();
+        var changes = _waiting
+            .Keys.Select(range => _waiting.TryRemove(range, out var change) ? change : null)
+            .OfType<Change>()
+            .ToList();
         while (changes.Count > 0)
         {
             var snapshot = await meta.RefreshAsync(stopping);
@@ -109,7 +138,11 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         foreach (var leader in changes.Select(change => change.Leader))
         {
             Follow(leader);
-            ReaderChangesLog.Changed(logger, leader.Range, leader.Readers.Count == 0 ? "no node" : string.Join(", ", leader.Readers.Select(reader => reader.Node)));
+            ReaderChangesLog.Changed(
+                logger,
+                leader.Range,
+                leader.Readers.Count == 0 ? "no node" : string.Join(", ", leader.Readers.Select(reader => reader.Node))
+            );
         }
     }
 
@@ -119,8 +152,13 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         if (Plan(snapshot, change.Leader) is not { } step)
             return [];
         var leaving = (snapshot.FindMove(change.Leader.Range)?.Leaving ?? []).Concat(step.Remove);
-        ReplicaDescriptor[] added = [.. change.Created.Where(reader => step.Add.Contains(reader.Node, StringComparer.Ordinal)).Except(leaving)];
-        return added.Length + step.Remove.Length == 0 ? [] : ReaderPlacement.Record(snapshot, snapshot.FindRange(change.Leader.Range)!, added, step.Remove);
+        ReplicaDescriptor[] added =
+        [
+            .. change.Created.Where(reader => step.Add.Contains(reader.Node, StringComparer.Ordinal)).Except(leaving),
+        ];
+        return added.Length + step.Remove.Length == 0
+            ? []
+            : ReaderPlacement.Record(snapshot, snapshot.FindRange(change.Leader.Range)!, added, step.Remove);
     }
 }
 
@@ -133,6 +171,11 @@ internal static partial class ReaderChangesLog
     [LoggerMessage(2541, LogLevel.Warning, "range {Range}: its readers cannot be changed yet: {Reason}")]
     public static partial void NotChanged(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(2542, LogLevel.Warning, "the commit positions cannot be saved; after a restart, readers here would serve older data until they hear their leaders: {Reason}")]
+    [LoggerMessage(
+        2542,
+        LogLevel.Warning,
+        "the commit positions cannot be saved; after a restart, "
+            + "readers here would serve older data until they hear their leaders: {Reason}"
+    )]
     public static partial void HintsNotSaved(ILogger logger, string reason);
 }

@@ -15,9 +15,10 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Keeps the node's ranges led and complete. It campaigns when a leader is silent, because the grain directory keeps pointing to a hanging node until the
-/// cluster declares it dead. It finishes changes of voters, replaces voters that lost their disks, keeps the readers, and returns leadership to the first node in the range's
-/// order once that node is up to date.
+/// Keeps the node's ranges led and complete. It campaigns when a leader is silent, because the grain directory keeps
+/// pointing to a hanging node until the cluster declares it dead. It finishes changes of voters, replaces voters that
+/// lost their disks, keeps the readers, and returns leadership to the first node in the range's order once that node is
+/// up to date.
 /// </summary>
 internal sealed class ReplicaCare(
     NodeOptions node,
@@ -36,7 +37,8 @@ internal sealed class ReplicaCare(
     IGrainFactory grains,
     ReplicationOptions options,
     TimeProvider time,
-    ILogger<ReplicaCare> logger) : BackgroundLoop
+    ILogger<ReplicaCare> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromSeconds(1);
@@ -109,7 +111,11 @@ internal sealed class ReplicaCare(
             else if (leader.UnconfirmedFor > options.GiveUpAfter && MayTry(range))
                 StepDown(range, leader, stopping);
         }
-        else if (slot is { Leader: null, Acceptor: { ExpectsLeader: true } acceptor } && IsMyTurn(range, acceptor) && MayTry(range))
+        else if (
+            slot is { Leader: null, Acceptor: { ExpectsLeader: true } acceptor }
+            && IsMyTurn(range, acceptor)
+            && MayTry(range)
+        )
         {
             if (_silent.TryAdd(range, true))
                 ReplicaHostLog.Standing(logger, range);
@@ -117,18 +123,29 @@ internal sealed class ReplicaCare(
         }
     }
 
-    /// <summary>Whether the voters in the replica's log have no majority in the regions that this node reaches.</summary>
-    private bool IsCutOff(ReplicaSlot slot) => live.UnreachableRegions.Count > 0
-        && slot.Acceptor?.Configuration.Voters is [_, ..] voting && voting.Count(voter => live.UnreachableRegionOf(voter.Node) is not null) * 2 >= voting.Length;
+    /// <summary>
+    /// Whether the voters in the replica's log have no majority in the regions that this node reaches.
+    /// </summary>
+    private bool IsCutOff(ReplicaSlot slot) =>
+        live.UnreachableRegions.Count > 0
+        && slot.Acceptor?.Configuration.Voters is [_, ..] voting
+        && voting.Count(voter => live.UnreachableRegionOf(voter.Node) is not null) * 2 >= voting.Length;
 
-    /// <summary>The voters campaign in turn, in the range's order, so that they do not compete. The first one waits only for the end of the lease.</summary>
+    /// <summary>
+    /// The voters campaign in turn, in the range's order, so that they do not compete. The first one waits only for the
+    /// end of the lease.
+    /// </summary>
     private bool IsMyTurn(RangeId range, ReplicaAcceptor acceptor)
     {
         var over = acceptor.LeaseOverFor;
         if (host.IsLeaving || over < TimeSpan.Zero || meta.Find(range) is not { } descriptor)
             return false;
         var leader = acceptor.LeaderNode;
-        var turn = descriptor.Nodes.Where(name => name == node.Name || (name != leader && live.Find(name) is not null)).OrderByDescending(live.CanLead).ToList().IndexOf(node.Name);
+        var turn = descriptor
+            .Nodes.Where(name => name == node.Name || (name != leader && live.Find(name) is not null))
+            .OrderByDescending(live.CanLead)
+            .ToList()
+            .IndexOf(node.Name);
         return turn >= 0 && over > Margin + (TurnLength * turn);
     }
 
@@ -142,7 +159,10 @@ internal sealed class ReplicaCare(
             Repair(leader, () => change(stopping));
     }
 
-    /// <summary>A leader without a quorum still keeps followers that hear it from electing another one. So it steps down, and asks another node to campaign.</summary>
+    /// <summary>
+    /// A leader without a quorum still keeps followers that hear it from electing another one. So it steps down, and
+    /// asks another node to campaign.
+    /// </summary>
     private void StepDown(RangeId range, RangeLeader leader, CancellationToken stopping)
     {
         ReplicaHostLog.GivingUp(logger, range);
@@ -154,8 +174,9 @@ internal sealed class ReplicaCare(
     }
 
     /// <summary>
-    /// Wakes ranges that need a leader although nobody asks them anything: one whose replica this node has lost, so that it is replaced; and both parts
-    /// of one that was split, because only the old range can fill the replicas of the new one, and keeps its log until that is led.
+    /// Wakes ranges that need a leader although nobody asks them anything: one whose replica this node has lost, so
+    /// that it is replaced; and both parts of one that was split, because only the old range can fill the replicas of
+    /// the new one, and keeps its log until that is led.
     /// </summary>
     private void WakeRanges()
     {
@@ -164,11 +185,20 @@ internal sealed class ReplicaCare(
             return;
         _lastSearch = now;
         Forget(snapshot);
-        var lost = snapshot.Ranges.Where(range => snapshot.FindKeyspace(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Eventual }
+        var lost = snapshot.Ranges.Where(range =>
+            snapshot.FindKeyspace(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Eventual }
             && range.On(node.Name) is { } replica
-            && storage.FindReplica(range.Id)?.Id != replica.Id);
-        var split = snapshot.Splits.Where(split => split.New.On(node.Name) is not null).SelectMany(split => split.IsDivided ? [split.Range, split.New.Id] : new[] { split.Range });
-        foreach (var range in lost.Select(range => range.Id).Take(MaxWakesAtOnce).Concat(split).Where(range => local.Find(range) is null && MayTry(range)))
+            && storage.FindReplica(range.Id)?.Id != replica.Id
+        );
+        var split = snapshot
+            .Splits.Where(split => split.New.On(node.Name) is not null)
+            .SelectMany(split => split.IsDivided ? [split.Range, split.New.Id] : new[] { split.Range });
+        foreach (
+            var range in lost.Select(range => range.Id)
+                .Take(MaxWakesAtOnce)
+                .Concat(split)
+                .Where(range => local.Find(range) is null && MayTry(range))
+        )
             grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
     }
 
@@ -196,9 +226,9 @@ internal sealed class ReplicaCare(
     }
 
     /// <summary>
-    /// The node that should lead the range instead of this one; null if there is none. It is the first live node in the range's order whose clock is right, if
-    /// its replica is up to date and it has neither just come back nor just lost such an election. If this node's disk is full, it is any live node with an
-    /// up-to-date replica and free space.
+    /// The node that should lead the range instead of this one; null if there is none. It is the first live node in the
+    /// range's order whose clock is right, if its replica is up to date and it has neither just come back nor just lost
+    /// such an election. If this node's disk is full, it is any live node with an up-to-date replica and free space.
     /// </summary>
     private string? FindPreferredLeader(RangeLeader leader)
     {
@@ -208,20 +238,36 @@ internal sealed class ReplicaCare(
             return FindNextLeader(leader, move);
         var replicas = meta.Find(leader.Range)?.Replicas ?? [];
         var first = live.FirstToLead(replicas.Select(replica => replica.Node));
-        if (first is null || first == node.Name || failedHeirs.MustWait(leader.Range, first) || WaitsUntilSettled(first))
+        if (
+            first is null
+            || first == node.Name
+            || failedHeirs.MustWait(leader.Range, first)
+            || WaitsUntilSettled(first)
+        )
             return null;
         return leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? first : null;
     }
 
     /// <summary>A node that must not lead, such as one whose clock is wrong, does not wait.</summary>
-    private bool WaitsUntilSettled(string heir) => live.Find(heir) is { } silo && returned.IsSettling(heir, silo) && live.CanLead(node.Name);
+    private bool WaitsUntilSettled(string heir) =>
+        live.Find(heir) is { } silo && returned.IsSettling(heir, silo) && live.CanLead(node.Name);
 
-    /// <summary>While a range moves, a leader that should leave hands it to any voter that stays; one that stays keeps it.</summary>
-    private string? FindNextLeader(RangeLeader leader, MoveRow move) => move.Target.Contains(node.Name, StringComparer.Ordinal) ? null
-        : Array.Find(move.Target, name => live.CanLead(name) && !failedHeirs.MustWait(leader.Range, name)
-            && Array.Find(leader.Configuration.Voters, voter => voter.Node == name) is { } voter && leader.IsCaughtUp(voter.Id));
+    /// <summary>
+    /// While a range moves, a leader that should leave hands it to any voter that stays; one that stays keeps it.
+    /// </summary>
+    private string? FindNextLeader(RangeLeader leader, MoveRow move) =>
+        move.Target.Contains(node.Name, StringComparer.Ordinal)
+            ? null
+            : Array.Find(move.Target, name =>
+                live.CanLead(name)
+                && !failedHeirs.MustWait(leader.Range, name)
+                && Array.Find(leader.Configuration.Voters, voter => voter.Node == name) is { } voter
+                && leader.IsCaughtUp(voter.Id)
+            );
 
-    /// <summary>Refreshes the view first. If the order has just changed, an old view would send the leadership back.</summary>
+    /// <summary>
+    /// Refreshes the view first. If the order has just changed, an old view would send the leadership back.
+    /// </summary>
     private async Task HandOverAsync(RangeLeader leader, CancellationToken stopping)
     {
         try
@@ -236,7 +282,8 @@ internal sealed class ReplicaCare(
         {
             // The meta range cannot be read now, or the database is being created. A later round tries again.
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             ReplicaHostLog.RoundFailed(logger, exception);
         }

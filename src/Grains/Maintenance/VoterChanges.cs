@@ -15,13 +15,25 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Changes the voters of ranges that are led here: finishes changes that were begun, replaces voters that are lost with their disks, and moves the range to the nodes that should hold
-/// it. The range's log is authoritative; its row in the meta range follows, and replicas that take no part any more are deleted after that. After a crash in between, the
+/// Changes the voters of ranges that are led here: finishes changes that were begun, replaces voters that are lost with
+/// their disks, and moves the range to the nodes that should hold it. The range's log is authoritative; its row in the
+/// meta range follows, and replicas that take no part any more are deleted after that. After a crash in between, the
 /// next leader goes on from the log and the row.
 /// </summary>
-internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes live, LeaderHandover handover, IGrainFactory grains, TimeProvider time, ILogger<ReplicaCare> logger)
+internal sealed class VoterChanges(
+    NodeOptions node,
+    MetaCache meta,
+    LiveNodes live,
+    LeaderHandover handover,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<ReplicaCare> logger
+)
 {
-    /// <summary>Ranges that this node moves at a time: each is read from its disk and sent over its network beside what clients want.</summary>
+    /// <summary>
+    /// Ranges that this node moves at a time: each is read from its disk and sent over its network beside what clients
+    /// want.
+    /// </summary>
     private const int MaxMovesAtOnce = 2;
 
     /// <summary>How long a new replica may make no progress while it catches up.</summary>
@@ -39,21 +51,51 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
     {
         var configuration = leader.Configuration;
         if (configuration.IsJoint)
-            return stopping => RunAsync(leader, configuration.ToString(), ReplicaHostLog.NotFinished, () => FinishAsync(leader, stopping), stopping);
+            return stopping =>
+                RunAsync(
+                    leader,
+                    configuration.ToString(),
+                    ReplicaHostLog.NotFinished,
+                    () => FinishAsync(leader, stopping),
+                    stopping
+                );
         var move = meta.Current?.FindMove(leader.Range);
-        if (leader.LostVoters is [var lost, ..] && live.Find(lost.Node) is not null && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal)))
-            return stopping => RunAsync(leader, lost.ToString(), ReplicaHostLog.NotReplaced, () => ReplaceAsync(leader, lost, stopping), stopping);
+        if (
+            leader.LostVoters is [var lost, ..]
+            && live.Find(lost.Node) is not null
+            && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
+        )
+            return stopping =>
+                RunAsync(
+                    leader,
+                    lost.ToString(),
+                    ReplicaHostLog.NotReplaced,
+                    () => ReplaceAsync(leader, lost, stopping),
+                    stopping
+                );
         if (meta.Find(leader.Range) is not { } row || !MetaRangeFile.IsFormed(row))
             return null;
         if (!row.Replicas.ToHashSet().SetEquals(configuration.Voters))
             return stopping => RecordAsync(leader, sent: 0, stopping);
-        if (move is null || meta.Current!.FindActive(row.Keyspace) is null || meta.Current.FindSplit(leader.Range) is not null)
+        if (
+            move is null
+            || meta.Current!.FindActive(row.Keyspace) is null
+            || meta.Current.FindSplit(leader.Range) is not null
+        )
             return null; // replicas of a range that was split stay until those of the new range beside them are filled
         if (!move.IsReached)
-            return leader.WhyFull is null ? FindMove(leader, move) : null; // a leader whose disk is full hands the range over first
+            // A leader whose disk is full hands the range over first.
+            return leader.WhyFull is null ? FindMove(leader, move) : null;
         if (!leader.HasSettledVoters || !(move.Leaving ?? []).Any(CanDelete))
             return null;
-        return stopping => RunAsync(leader, configuration.ToString(), ReplicaHostLog.NotFinished, () => DeleteOldAsync(leader, stopping), stopping);
+        return stopping =>
+            RunAsync(
+                leader,
+                configuration.ToString(),
+                ReplicaHostLog.NotFinished,
+                () => DeleteOldAsync(leader, stopping),
+                stopping
+            );
     }
 
     private Func<CancellationToken, Task>? FindMove(RangeLeader leader, MoveRow move)
@@ -64,10 +106,15 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
             return stopping => RecordAsync(leader, sent: 0, stopping);
         if (ForeignKeys.WouldBeCopied(meta.Current, leader.Replica))
             return null;
-        if (VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf) is not { } wanted || Volatile.Read(ref _moving) >= MaxMovesAtOnce)
+        if (
+            VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf)
+                is not { } wanted
+            || Volatile.Read(ref _moving) >= MaxMovesAtOnce
+        )
             return null;
 
-        bool CanTakeOver(string name) => live.CanLead(name) && leader.IsCaughtUp(Array.Find(voters, voter => voter.Node == name)!.Id);
+        bool CanTakeOver(string name) =>
+            live.CanLead(name) && leader.IsCaughtUp(Array.Find(voters, voter => voter.Node == name)!.Id);
 
         return async stopping =>
         {
@@ -83,19 +130,28 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
         };
     }
 
-    private async Task RunAsync(RangeLeader leader, string what, Action<ILogger, RangeId, string, string> log, Func<Task> work, CancellationToken stopping)
+    private async Task RunAsync(
+        RangeLeader leader,
+        string what,
+        Action<ILogger, RangeId, string, string> log,
+        Func<Task> work,
+        CancellationToken stopping
+    )
     {
         try
         {
             await work();
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             log(logger, leader.Range, what, exception.Message);
         }
     }
 
-    /// <summary>Finishes a change of voters that an earlier leader began, or that failed for lack of disk space.</summary>
+    /// <summary>
+    /// Finishes a change of voters that an earlier leader began, or that failed for lack of disk space.
+    /// </summary>
     private async Task FinishAsync(RangeLeader leader, CancellationToken stopping)
     {
         await ChangeAsync(leader, leader.Configuration.Voters, StepPatience);
@@ -106,39 +162,77 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
     {
         var fresh = await PrepareAsync(leader, lost.Node, lost.Id);
         ReplicaHostLog.Replacing(logger, leader.Range, lost.ToString(), fresh.ToString());
-        await ChangeAsync(leader, [.. leader.Configuration.Voters.Select(voter => voter == lost ? fresh : voter)], CatchUpPatience);
+        await ChangeAsync(
+            leader,
+            [.. leader.Configuration.Voters.Select(voter => voter == lost ? fresh : voter)],
+            CatchUpPatience
+        );
         await RecordAsync(leader, sent: 0, stopping);
     }
 
-    private async Task MoveAsync(RangeLeader leader, IReadOnlyList<string> wanted, string[] target, CancellationToken stopping)
+    private async Task MoveAsync(
+        RangeLeader leader,
+        IReadOnlyList<string> wanted,
+        string[] target,
+        CancellationToken stopping
+    )
     {
         var before = leader.Configuration.Voters;
         try
         {
             var voters = new List<ReplicaDescriptor>();
             foreach (var name in wanted)
-                voters.Add(Array.Find(before, voter => voter.Node == name) ?? await PrepareAsync(leader, name, lost: null));
-            ReplicaHostLog.Moving(logger, leader.Range, string.Join(", ", before.Select(voter => voter.Node)), string.Join(", ", wanted));
+                voters.Add(
+                    Array.Find(before, voter => voter.Node == name) ?? await PrepareAsync(leader, name, lost: null)
+                );
+            ReplicaHostLog.Moving(
+                logger,
+                leader.Range,
+                string.Join(", ", before.Select(voter => voter.Node)),
+                string.Join(", ", wanted)
+            );
             using var copying = CancellationTokenSource.CreateLinkedTokenSource(stopping);
             var changing = leader.ChangeMembershipAsync([.. voters], CatchUpPatience, copying.Token);
-            await WatchAsync(leader.Range, [.. wanted.Except(before.Select(voter => voter.Node), StringComparer.Ordinal)], target, changing, copying);
+            await WatchAsync(
+                leader.Range,
+                [.. wanted.Except(before.Select(voter => voter.Node), StringComparer.Ordinal)],
+                target,
+                changing,
+                copying
+            );
             if (await changing is { } failure)
                 ReplicaHostLog.NotMoved(logger, leader.Range, string.Join(", ", wanted), failure.Detail);
             else
-                await RecordAsync(leader, voters.Except(before).Sum(newcomer => leader.BytesSentTo(newcomer.Id)), stopping);
+                await RecordAsync(
+                    leader,
+                    voters.Except(before).Sum(newcomer => leader.BytesSentTo(newcomer.Id)),
+                    stopping
+                );
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             ReplicaHostLog.NotMoved(logger, leader.Range, string.Join(", ", wanted), exception.Message);
         }
     }
 
-    /// <summary>Copying a large range takes long. It is given up when the range is wanted elsewhere by now, or the new node is down.</summary>
-    private async Task WatchAsync(RangeId range, string[] newcomers, string[] target, Task changing, CancellationTokenSource copying)
+    /// <summary>
+    /// Copying a large range takes long. It is given up when the range is wanted elsewhere by now, or the new node is
+    /// down.
+    /// </summary>
+    private async Task WatchAsync(
+        RangeId range,
+        string[] newcomers,
+        string[] target,
+        Task changing,
+        CancellationTokenSource copying
+    )
     {
         while (await Task.WhenAny(changing, Task.Delay(WatchInterval, time, CancellationToken.None)) != changing)
         {
-            var isWanted = meta.Current?.FindMove(range) is { } move && move.Target.ToHashSet(StringComparer.Ordinal).SetEquals(target);
+            var isWanted =
+                meta.Current?.FindMove(range) is { } move
+                && move.Target.ToHashSet(StringComparer.Ordinal).SetEquals(target);
             if (!isWanted || Array.Exists(newcomers, name => live.Find(name) is null))
                 await copying.CancelAsync();
         }
@@ -150,7 +244,9 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
             throw new InvalidOperationException(failure.Detail);
     }
 
-    /// <summary>Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.</summary>
+    /// <summary>
+    /// Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.
+    /// </summary>
     /// <param name="leader">The range's leader.</param>
     /// <param name="name">The node.</param>
     /// <param name="lost">The replica there that is to be replaced; null when the node has none.</param>
@@ -170,18 +266,29 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
         }
 
         var fresh = new ReplicaDescriptor(name, Guid.NewGuid());
-        return await home.CreateReplicasAsync(new ReplicaCreation(
-            Guid.Parse(report.Incarnation), [new PlannedReplica(leader.Range, fresh.Id, RangeConfiguration.Unknown)])) is { } refused
+        return
+            await home.CreateReplicasAsync(
+                new ReplicaCreation(
+                    Guid.Parse(report.Incarnation),
+                    [new PlannedReplica(leader.Range, fresh.Id, RangeConfiguration.Unknown)]
+                )
+            )
+                is { } refused
             ? throw new InvalidOperationException(refused.Detail)
             : fresh;
     }
 
-    /// <summary>Copies the voters from the range's log to its row in the meta range, and notes whether it is where it should be.</summary>
+    /// <summary>
+    /// Copies the voters from the range's log to its row in the meta range, and notes whether it is where it should be.
+    /// </summary>
     private async Task RecordAsync(RangeLeader leader, long sent, CancellationToken stopping)
     {
         try
         {
-            while (leader is { IsStopped: false, HasLease: true } && leader.Configuration is { IsJoint: false, Voters: var voters })
+            while (
+                leader is { IsStopped: false, HasLease: true }
+                && leader.Configuration is { IsJoint: false, Voters: var voters }
+            )
             {
                 var snapshot = await meta.RefreshAsync(stopping);
                 if (snapshot.FindRange(leader.Range) is not { } range)
@@ -193,27 +300,53 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
                     return;
             }
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             ReplicaHostLog.NotRecorded(logger, leader.Range, exception.Message);
         }
     }
 
-    private static IEnumerable<MetaChange> Record(RangeDescriptor range, MoveRow? move, ReplicaDescriptor[] voters, long sent)
+    private static IEnumerable<MetaChange> Record(
+        RangeDescriptor range,
+        MoveRow? move,
+        ReplicaDescriptor[] voters,
+        long sent
+    )
     {
-        var ordered = range.Replicas.Select(replica => Array.Find(voters, voter => voter.Node == replica.Node)).OfType<ReplicaDescriptor>();
-        ReplicaDescriptor[] readers = [.. (range.Readers ?? []).Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node))];
-        var changed = range with { Replicas = [.. ordered.Union(voters)], Readers = readers.Length == 0 ? null : readers };
-        yield return MetaChange.Put(MetaRows.RangeKey(range.Id), move is null ? changed : OperationRows.WithOrder(changed, move.Target));
+        var ordered = range
+            .Replicas.Select(replica => Array.Find(voters, voter => voter.Node == replica.Node))
+            .OfType<ReplicaDescriptor>();
+        ReplicaDescriptor[] readers =
+        [
+            .. (range.Readers ?? []).Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node)),
+        ];
+        var changed = range with
+        {
+            Replicas = [.. ordered.Union(voters)],
+            Readers = readers.Length == 0 ? null : readers,
+        };
+        yield return MetaChange.Put(
+            MetaRows.RangeKey(range.Id),
+            move is null ? changed : OperationRows.WithOrder(changed, move.Target)
+        );
         if (move is null)
             yield break;
         var left = range.Replicas.Where(replica => !Array.Exists(voters, voter => voter.Node == replica.Node));
-        yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with
-        {
-            IsReached = changed.Nodes.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target),
-            Moved = (move.Moved ?? 0) + sent,
-            Leaving = [.. (move.Leaving ?? []).Union(left).Where(replica => !Array.Exists(voters, voter => voter.Node == replica.Node))],
-        });
+        yield return MetaChange.Put(
+            MetaRows.MoveKey(range.Id),
+            move with
+            {
+                IsReached = changed.Nodes.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target),
+                Moved = (move.Moved ?? 0) + sent,
+                Leaving =
+                [
+                    .. (move.Leaving ?? [])
+                        .Union(left)
+                        .Where(replica => !Array.Exists(voters, voter => voter.Node == replica.Node)),
+                ],
+            }
+        );
     }
 
     private bool CanDelete(ReplicaDescriptor replica) => live.Find(replica.Node) is not null || IsRemoved(replica.Node);
@@ -221,8 +354,8 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
     private bool IsRemoved(string name) => meta.Current?.FindNode(name) is null or { State: NodeState.Removed };
 
     /// <remarks>
-    /// A replica refuses if it has promised a higher epoch than the leader's. Old voters can do that among themselves, if all were replaced and have not learned it yet. Then
-    /// the leader campaigns again, which raises its epoch.
+    /// A replica refuses if it has promised a higher epoch than the leader's. Old voters can do that among themselves,
+    /// if all were replaced and have not learned it yet. Then the leader campaigns again, which raises its epoch.
     /// </remarks>
     private async Task DeleteOldAsync(RangeLeader leader, CancellationToken stopping)
     {
@@ -233,14 +366,25 @@ internal sealed class VoterChanges(NodeOptions node, MetaCache meta, LiveNodes l
         foreach (var replica in leaving.Where(replica => !IsRemoved(replica.Node)))
         {
             var isLive = live.Find(replica.Node) is not null;
-            if (isLive && await grains.GetGrain<INodeGrain>(replica.Node).RemoveReplicaAsync(leader.Range, replica.Id, leader.Epoch) is null)
+            if (
+                isLive
+                && await grains
+                    .GetGrain<INodeGrain>(replica.Node)
+                    .RemoveReplicaAsync(leader.Range, replica.Id, leader.Epoch)
+                    is null
+            )
                 continue;
             kept.Add(replica);
             isOutbid |= isLive;
         }
 
         if (kept.Count < leaving.Length)
-            await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.MoveKey(leader.Range), move with { Leaving = [.. kept] })], stopping);
+            await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                [MetaChange.Put(MetaRows.MoveKey(leader.Range), move with { Leaving = [.. kept] })],
+                stopping
+            );
         if (isOutbid && leader is { IsStopped: false, HasLease: true })
             await handover.RunAsync(leader, node.Name, stopping);
     }

@@ -13,12 +13,20 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Keeps this node's replicas of ranges that span regions in service, although no client may ask for them. Only a leader closes timestamps, so an idle range would let its
-/// replicas in other regions grow stale. The loop opens the replicas, has a voter campaign if no leader is known, and saves their <see cref="CommitHints"/>.
-/// It calls no other node.
+/// Keeps this node's replicas of ranges that span regions in service, although no client may ask for them. Only a
+/// leader closes timestamps, so an idle range would let its replicas in other regions grow stale. The loop opens the
+/// replicas, has a voter campaign if no leader is known, and saves their <see cref="CommitHints"/>. It calls no other
+/// node.
 /// </summary>
 internal sealed class WideRanges(
-    NodeOptions node, ReplicaHost host, MetaCache meta, LiveNodes live, LeaderHandover handover, TimeProvider time, ILogger<WideRanges> logger) : BackgroundLoop
+    NodeOptions node,
+    ReplicaHost host,
+    MetaCache meta,
+    LiveNodes live,
+    LeaderHandover handover,
+    TimeProvider time,
+    ILogger<WideRanges> logger
+) : BackgroundLoop
 {
     private const int MaxCampaignsPerRound = 64;
 
@@ -48,7 +56,9 @@ internal sealed class WideRanges(
                 return FrozenDictionary<RangeId, RangeDescriptor>.Empty;
             if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot))
                 return view.Ranges;
-            var here = snapshot.Ranges.Where(range => (range.On(node.Name) ?? range.ReaderOn(node.Name)) is not null && SpansRegions(snapshot, range));
+            var here = snapshot.Ranges.Where(range =>
+                (range.On(node.Name) ?? range.ReaderOn(node.Name)) is not null && SpansRegions(snapshot, range)
+            );
             return (_view = new View(snapshot, here.ToFrozenDictionary(range => range.Id))).Ranges;
         }
     }
@@ -79,7 +89,11 @@ internal sealed class WideRanges(
 
     private static bool SpansRegions(MetaSnapshot snapshot, RangeDescriptor range) =>
         snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
-        && (range.Readers is not null || snapshot.RuleOf(range) is { Readers.Count: > 0 } || range.Nodes.Select(snapshot.RegionOf).Distinct(StringComparer.Ordinal).Count() > 1);
+        && (
+            range.Readers is not null
+            || snapshot.RuleOf(range) is { Readers.Count: > 0 }
+            || range.Nodes.Select(snapshot.RegionOf).Distinct(StringComparer.Ordinal).Count() > 1
+        );
 
     private void Wake(IEnumerable<RangeDescriptor> ranges)
     {
@@ -104,11 +118,17 @@ internal sealed class WideRanges(
         _leaderless = leaderless;
     }
 
-    /// <summary>The first round passes, because a hand-over or a split may be under way. Without a majority of live voters no campaign could win.</summary>
+    /// <summary>
+    /// The first round passes, because a hand-over or a split may be under way. Without a majority of live voters no
+    /// campaign could win.
+    /// </summary>
     private bool IsMyTurn(RangeDescriptor range, int rounds)
     {
         var up = range.Nodes.Where(name => live.Find(name) is not null).OrderByDescending(live.CanLead).ToList();
-        return !host.IsLeaving && up.Count * 2 > range.Replicas.Length && up.IndexOf(node.Name) is >= 0 and var turn && rounds > 1 + (turn * RoundsPerTurn);
+        return !host.IsLeaving
+            && up.Count * 2 > range.Replicas.Length
+            && up.IndexOf(node.Name) is >= 0 and var turn
+            && rounds > 1 + (turn * RoundsPerTurn);
     }
 
     private void SaveHints()

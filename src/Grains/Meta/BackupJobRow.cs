@@ -2,13 +2,19 @@ using GrainDb.Interfaces.Backups;
 
 namespace GrainDb.Grains.Meta;
 
-/// <summary>A backup or restore. While a backup runs, leaders collect no versions. While a restore runs, it owns the hidden keyspaces that it names.</summary>
+/// <summary>
+/// A backup or restore. While a backup runs, leaders collect no versions. While a restore runs, it owns the hidden
+/// keyspaces that it names.
+/// </summary>
 /// <param name="Job">What callers see.</param>
 /// <param name="Silo">The silo that runs it. The job ends with this silo.</param>
 /// <param name="RenewedAt">When the job last reported progress.</param>
 internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset RenewedAt)
 {
-    /// <summary>After a failed restore of everything: whether the keyspaces of the first start exist again. From then on clients may delete them.</summary>
+    /// <summary>
+    /// After a failed restore of everything: whether the keyspaces of the first start exist again. From then on clients
+    /// may delete them.
+    /// </summary>
     public bool AreDefaultsBack { get; init; }
 
     /// <summary>Of a restore of everything; see <see cref="WriteFence"/>.</summary>

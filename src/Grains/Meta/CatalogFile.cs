@@ -10,14 +10,22 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// <c>catalog.json</c>: the rows of the meta range as this node last saw them. A node that starts in a region which is cut off goes on with them. It is only a
-/// copy, so a node without a readable one waits for the meta range.
+/// <c>catalog.json</c>: the rows of the meta range as this node last saw them. A node that starts in a region which is
+/// cut off goes on with them. It is only a copy, so a node without a readable one waits for the meta range.
 /// </summary>
-internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<CatalogFile> logger)
+internal sealed partial class CatalogFile(
+    NodeOptions node,
+    NodeStorage storage,
+    TimeProvider time,
+    ILogger<CatalogFile> logger
+)
 {
     private const int Format = 1;
 
-    /// <summary>Rows that have not changed are written again this often, because the age of the copy decides whether its API keys still count.</summary>
+    /// <summary>
+    /// Rows that have not changed are written again this often, because the age of the copy decides whether its API
+    /// keys still count.
+    /// </summary>
     private static readonly TimeSpan Renewal = TimeSpan.FromMinutes(5);
 
     private readonly string _path = Path.Combine(node.DataDirectory, "catalog.json");
@@ -32,7 +40,11 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
         {
             if (_saved is var (known, at) && known == version && time.GetElapsedTime(at) < Renewal)
                 return;
-            var content = new Content(Format, time.GetUtcNow(), [.. rows.Select(row => new Row(Encoding.UTF8.GetString(row.Key.Span), row.Version.Value, row.Value))]);
+            var content = new Content(
+                Format,
+                time.GetUtcNow(),
+                [.. rows.Select(row => new Row(Encoding.UTF8.GetString(row.Key.Span), row.Version.Value, row.Value))]
+            );
             Write(version, JsonSerializer.SerializeToUtf8Bytes(content, Json.Default.Content));
         }
     }
@@ -69,10 +81,15 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
     {
         try
         {
-            if (copy is null || JsonSerializer.Deserialize(copy, Json.Default.Content) is not { Format: Format } content)
+            if (
+                copy is null
+                || JsonSerializer.Deserialize(copy, Json.Default.Content) is not { Format: Format } content
+            )
                 return null;
             var snapshot = MetaSnapshot.FromRows(content.Rows.Select(row => row.ToItem()));
-            return snapshot.Catalog.DatabaseId == storage.Identity.DatabaseId ? (snapshot, (time.GetUtcNow() - content.ConfirmedAt).Duration()) : null;
+            return snapshot.Catalog.DatabaseId == storage.Identity.DatabaseId
+                ? (snapshot, (time.GetUtcNow() - content.ConfirmedAt).Duration())
+                : null;
         }
         catch (Exception exception) when (exception is JsonException or InvalidDataException)
         {
@@ -82,7 +99,9 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
         }
     }
 
-    /// <summary>If that fails, the old file goes: a restart must not take the node back behind what it has acted on.</summary>
+    /// <summary>
+    /// If that fails, the old file goes: a restart must not take the node back behind what it has acted on.
+    /// </summary>
     private void Write(Timestamp version, byte[] content)
     {
         try
@@ -118,7 +137,11 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
         _hasFailed = true;
     }
 
-    [LoggerMessage(2510, LogLevel.Warning, "catalog.json cannot be used, so this node cannot start while its region is cut off: {Reason}")]
+    [LoggerMessage(
+        2510,
+        LogLevel.Warning,
+        "catalog.json cannot be used, so this node cannot start while its region is cut off: {Reason}"
+    )]
     private static partial void Unusable(ILogger logger, string reason);
 
     internal sealed record Content(int Format, DateTimeOffset ConfirmedAt, Row[] Rows);
@@ -128,7 +151,11 @@ internal sealed partial class CatalogFile(NodeOptions node, NodeStorage storage,
         public ScanItem ToItem() => new(MetaRows.Bytes(Key), new Timestamp(Version), MetaRows.ContentType, Value);
     }
 
-    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+        RespectRequiredConstructorParameters = true,
+        RespectNullableAnnotations = true
+    )]
     [JsonSerializable(typeof(Content))]
     internal sealed partial class Json : JsonSerializerContext;
 }

@@ -7,23 +7,36 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Meta;
 
-/// <summary>Keeps what a forced failover lost out of the ranges that stay: commits of the old home, and work that has read its lost writes. Thread-safe.</summary>
+/// <summary>
+/// Keeps what a forced failover lost out of the ranges that stay: commits of the old home, and work that has read its
+/// lost writes. Thread-safe.
+/// </summary>
 internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogicalClock clock)
 {
-    /// <summary>With an older view, a node shares no transactions with other regions. An election of the meta range takes much less.</summary>
+    /// <summary>
+    /// With an older view, a node shares no transactions with other regions. An election of the meta range takes much
+    /// less.
+    /// </summary>
     public static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
     private volatile Seen? _seen;
     private volatile string? _actedOn;
 
-    /// <summary>The newest failover, unless this node has acted on it; otherwise null. A node in any region may have coordinated a lost commit.</summary>
-    public FailoverRow? FindUnanswered(MetaSnapshot snapshot) => snapshot.Failovers is [.., var last] && last.Id != _actedOn ? last : null;
+    /// <summary>
+    /// The newest failover, unless this node has acted on it; otherwise null. A node in any region may have coordinated
+    /// a lost commit.
+    /// </summary>
+    public FailoverRow? FindUnanswered(MetaSnapshot snapshot) =>
+        snapshot.Failovers is [.., var last] && last.Id != _actedOn ? last : null;
 
     /// <summary>This node leads none of the old ranges any more, and has dropped their decisions.</summary>
     public void NoteActedOn(FailoverRow failover) => _actedOn = failover.Id;
 
-    /// <summary>Returns the last timestamp at which this node may have routed by a view from before the newest failover; zero without failovers.</summary>
+    /// <summary>
+    /// Returns the last timestamp at which this node may have routed by a view from before the newest failover; zero
+    /// without failovers.
+    /// </summary>
     public Timestamp Observe(MetaSnapshot snapshot)
     {
         var switched = snapshot.Failovers is [.., var last] ? last.SwitchedAt : Timestamp.Zero;
@@ -38,9 +51,16 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     }
 
     /// <summary>Why a transaction of this node must not go on: it may have read lost writes. Null if it may.</summary>
-    public Failure? WhyOutdated(MetaSnapshot snapshot, TransactionId transaction) => !transaction.IsNone && transaction.Began <= Observe(snapshot)
-        ? Failure.NotApplied(ErrorCode.TransactionConflict, $"transaction {transaction} began before a forced failover; try again") with { Conflict = ConflictReason.Aborted }
-        : null;
+    public Failure? WhyOutdated(MetaSnapshot snapshot, TransactionId transaction) =>
+        !transaction.IsNone && transaction.Began <= Observe(snapshot)
+            ? Failure.NotApplied(
+                ErrorCode.TransactionConflict,
+                $"transaction {transaction} began before a forced failover; try again"
+            ) with
+            {
+                Conflict = ConflictReason.Aborted,
+            }
+            : null;
 
     /// <summary>Why a snapshot cannot be scanned: earlier pages may have shown lost writes. Null if it can.</summary>
     public Failure? WhyLost(MetaSnapshot snapshot, KeyspaceMap map, Timestamp asOf)
@@ -49,10 +69,15 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
         foreach (var failover in map.Failovers)
         {
             // The old home went on serving until it learned of the failover.
-            var until = failover.Region == node.Region && ReferenceEquals(failover, snapshot.Failovers[^1]) ? learnedAt : failover.SwitchedAt;
+            var until =
+                failover.Region == node.Region && ReferenceEquals(failover, snapshot.Failovers[^1])
+                    ? learnedAt
+                    : failover.SwitchedAt;
             if (asOf > failover.UpTo && asOf <= until)
             {
-                var detail = $"a forced failover took the writes after {failover.UpTo} from keyspace '{map.Keyspace.Name}', so snapshot {asOf} is gone; start again";
+                var detail =
+                    $"a forced failover took the writes after {failover.UpTo} from keyspace '{map.Keyspace.Name}', "
+                    + $"so snapshot {asOf} is gone; start again";
                 return Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with { GcThreshold = until.Next };
             }
         }
@@ -60,14 +85,22 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
         return null;
     }
 
-    /// <summary>Why this node must not have a range prepare, decide or resolve a transaction of several ranges now; null if it may.</summary>
+    /// <summary>
+    /// Why this node must not have a range prepare, decide or resolve a transaction of several ranges now; null if it
+    /// may.
+    /// </summary>
     public Failure? WhyNotShare(MetaSnapshot snapshot, RangeDescriptor range)
     {
         if (!snapshot.HasReaders && snapshot.Failovers.Count == 0)
             return null;
-        if ((meta.Age <= MaxViewAge && FindUnanswered(snapshot) is null) || range.Nodes.All(name => snapshot.RegionOf(name) == node.Region))
+        if (
+            (meta.Age <= MaxViewAge && FindUnanswered(snapshot) is null)
+            || range.Nodes.All(name => snapshot.RegionOf(name) == node.Region)
+        )
             return null;
-        var detail = $"range {range.Id} has voters in another region, and this node must first learn from the meta range whether a region was failed over";
+        var detail =
+            $"range {range.Id} has voters in another region, "
+            + "and this node must first learn from the meta range whether a region was failed over";
         return Failure.NotApplied(ErrorCode.RegionUnreachable, detail) with { RetryAfter = TimeSpan.FromSeconds(1) };
     }
 

@@ -4,7 +4,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Meta;
 
-/// <summary>A forced failover. Its row stays for good, because nodes and cursors from before it may come back at any time.</summary>
+/// <summary>
+/// A forced failover. Its row stays for good, because nodes and cursors from before it may come back at any time.
+/// </summary>
 /// <param name="Id">The id of its operation.</param>
 /// <param name="Region">The old home.</param>
 /// <param name="To">The new home.</param>
@@ -12,13 +14,31 @@ namespace GrainDb.Grains.Meta;
 /// <param name="SwitchedAt">Above every timestamp that the readers knew, and below all of the successors.</param>
 /// <param name="Keyspaces">The keyspaces whose ranges it replaced.</param>
 /// <param name="Unlisted">Nodes with replicas of the old ranges that have not listed their lost writes yet.</param>
-internal sealed record FailoverRow(string Id, string Region, string To, Timestamp UpTo, Timestamp SwitchedAt, string[] Keyspaces, string[] Unlisted);
+internal sealed record FailoverRow(
+    string Id,
+    string Region,
+    string To,
+    Timestamp UpTo,
+    Timestamp SwitchedAt,
+    string[] Keyspaces,
+    string[] Unlisted
+);
 
-/// <summary>A range that a forced failover replaced. Its row stays for good, because transactions in other ranges may name the old range.</summary>
+/// <summary>
+/// A range that a forced failover replaced. Its row stays for good, because transactions in other ranges may name the
+/// old range.
+/// </summary>
 /// <param name="Range">The old range as it was.</param>
 /// <param name="Failover">The id of the failover.</param>
 /// <param name="Successor">The new range.</param>
 /// <param name="Source">The reader from which the successor begins.</param>
 /// <param name="Applied">The last record that this reader had applied.</param>
 /// <param name="First">The id of the successor's first voter, on the reader's node.</param>
-internal sealed record SuccessionRow(RangeDescriptor Range, string Failover, RangeId Successor, ReplicaDescriptor Source, Lsn Applied, Guid First);
+internal sealed record SuccessionRow(
+    RangeDescriptor Range,
+    string Failover,
+    RangeId Successor,
+    ReplicaDescriptor Source,
+    Lsn Applied,
+    Guid First
+);

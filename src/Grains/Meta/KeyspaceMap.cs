@@ -31,14 +31,18 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     /// <summary>Whether it is being deleted.</summary>
     public bool IsGoing => State is KeyspaceState.Deleting or KeyspaceState.Closed;
 
-    /// <summary>Whether its ranges may be led: also while it is being deleted, until they are closed, which takes a leader.</summary>
+    /// <summary>
+    /// Whether its ranges may be led: also while it is being deleted, until they are closed, which takes a leader.
+    /// </summary>
     public bool MayBeLed => State is KeyspaceState.Active or KeyspaceState.Restoring or KeyspaceState.Deleting;
 
     public IReadOnlyList<RangeDescriptor> Ranges => _ranges;
 
     public ReadOnlyMemory<byte> RoutingKeyOf(ReadOnlyMemory<byte> key) => RoutingKey.Of(Keyspace.Partitioning, key);
 
-    /// <summary>The keys at which a range is still to be split, because its rules are new. Empty if it lies under one rule.</summary>
+    /// <summary>
+    /// The keys at which a range is still to be split, because its rules are new. Empty if it lies under one rule.
+    /// </summary>
     public byte[][] CutsInside(RangeDescriptor range) => RuleCuts.Inside(_cuts, range.Start, range.End);
 
     /// <summary>The range whose interval holds the routing key.</summary>
@@ -62,7 +66,8 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     }
 
     /// <summary>
-    /// Index of the range that holds the largest routing key below <paramref name="end"/>; the last range when it is null.
+    /// Index of the range that holds the largest routing key below <paramref name="end"/>; the last range when it is
+    /// null.
     /// </summary>
     public int LastIndexBelow(byte[]? end)
     {

@@ -11,20 +11,25 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// This node's view of the meta range. Placement and routing read it without waiting; whoever finds it too old asks for a
-/// refresh, and all who ask at once share one. Where the meta range itself is, the node's storage remembers.
+/// This node's view of the meta range. Placement and routing read it without waiting; whoever finds it too old asks for
+/// a refresh, and all who ask at once share one. Where the meta range itself is, the node's storage remembers.
 /// </summary>
 internal sealed class MetaCache
 {
     private const int PageRows = KeyLimits.MaxScanLimit;
 
     /// <summary>
-    /// How long one answer of the meta range may take. Its node may have stopped without a trace; the next attempt asks the leader of that time.
+    /// How long one answer of the meta range may take. Its node may have stopped without a trace; the next attempt asks
+    /// the leader of that time.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a write without an answer is repeated, and the pause before each repetition. An election takes a second or two.</summary>
-    private static readonly TimeSpan RepeatFor = TimeSpan.FromSeconds(5), RepeatPause = TimeSpan.FromMilliseconds(50);
+    /// <summary>
+    /// How long a write without an answer is repeated, and the pause before each repetition. An election takes a second
+    /// or two.
+    /// </summary>
+    private static readonly TimeSpan RepeatFor = TimeSpan.FromSeconds(5),
+        RepeatPause = TimeSpan.FromMilliseconds(50);
 
     private const string Silent = "the meta range did not answer in time";
 
@@ -39,7 +44,10 @@ internal sealed class MetaCache
     private Task<MetaSnapshot>? _refresh;
     private volatile MetaSnapshot? _current;
 
-    /// <summary>The rows that the last refresh read: none in a database of one region, and null before the first. Only the refresh that runs uses them.</summary>
+    /// <summary>
+    /// The rows that the last refresh read: none in a database of one region, and null before the first. Only the
+    /// refresh that runs uses them.
+    /// </summary>
     private (Timestamp Version, List<ScanItem> Rows)? _rows;
 
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
@@ -67,8 +75,14 @@ internal sealed class MetaCache
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
-    /// <summary>Returns the id for a new write to any range; none while some nodes cannot read ids, or this node has no timestamps yet.</summary>
-    public WriteId NewWriteId() => _current is { WritesHaveIds: true } && _storage.Clock.IsSettled ? new(_storage.Clock.Now(), _sender) : WriteId.None;
+    /// <summary>
+    /// Returns the id for a new write to any range; none while some nodes cannot read ids, or this node has no
+    /// timestamps yet.
+    /// </summary>
+    public WriteId NewWriteId() =>
+        _current is { WritesHaveIds: true } && _storage.Clock.IsSettled
+            ? new(_storage.Clock.Now(), _sender)
+            : WriteId.None;
 
     /// <summary>A view that is at least as new as this call.</summary>
     /// <exception cref="GrainDbException">The meta range cannot be read, or does not exist yet.</exception>
@@ -87,7 +101,10 @@ internal sealed class MetaCache
         return await next.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the meta range in other regions.</summary>
+    /// <summary>
+    /// Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the meta range in other
+    /// regions.
+    /// </summary>
     /// <param name="copy">The bytes of a <see cref="CatalogFile"/>, this node's or another one's.</param>
     public void Adopt(byte[]? copy)
     {
@@ -98,7 +115,10 @@ internal sealed class MetaCache
         {
             if (snapshot.Version <= _current?.Version)
                 return;
-            Volatile.Write(ref _confirmedAt, _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency));
+            Volatile.Write(
+                ref _confirmedAt,
+                _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency)
+            );
             _current = snapshot;
         }
 
@@ -107,49 +127,81 @@ internal sealed class MetaCache
 
     /// <summary>Refreshes the view, if the meta range answers in time.</summary>
     /// <returns>Whether the view is at least as new as this call.</returns>
-    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) => TryAsync(RefreshAsync, patience, _time, cancellationToken);
+    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) =>
+        TryAsync(RefreshAsync, patience, _time, cancellationToken);
 
     /// <inheritdoc cref="TryRefreshAsync"/>
-    public static async Task<bool> TryAsync(Func<CancellationToken, Task> refresh, TimeSpan patience, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<bool> TryAsync(
+        Func<CancellationToken, Task> refresh,
+        TimeSpan patience,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
         if (patience <= TimeSpan.Zero)
             return false;
         var running = refresh(cancellationToken);
-        await running.WaitAsync(patience, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await running
+            .WaitAsync(patience, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         cancellationToken.ThrowIfCancellationRequested();
         return running.IsCompletedSuccessfully;
     }
 
-    /// <summary>Writes rows of the meta range, conditional on the catalog row of <paramref name="based"/>, then refreshes.</summary>
+    /// <summary>
+    /// Writes rows of the meta range, conditional on the catalog row of <paramref name="based"/>, then refreshes.
+    /// </summary>
     /// <returns>False: somebody else changed the meta range first; refresh and decide again.</returns>
     /// <exception cref="GrainDbException">The write failed otherwise.</exception>
-    public async Task<bool> TryChangeAsync(MetaSnapshot based, CatalogRow catalog, IEnumerable<MetaChange> changes, CancellationToken cancellationToken) =>
-        (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
+    public async Task<bool> TryChangeAsync(
+        MetaSnapshot based,
+        CatalogRow catalog,
+        IEnumerable<MetaChange> changes,
+        CancellationToken cancellationToken
+    ) => (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
 
     /// <summary>The same for a request that may be repeated: its stamp is stored with the rows.</summary>
-    /// <exception cref="GrainDbException">The write failed otherwise, or the stamp's key belongs to another request.</exception>
+    /// <exception cref="GrainDbException">
+    /// The write failed otherwise, or the stamp's key belongs to another request.
+    /// </exception>
     public Task<MetaChangeResult> TryChangeAsync(
         MetaSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
-        CancellationToken cancellationToken) =>
-        TryWriteAsync(catalog, new WriteCondition(ConditionKind.VersionEquals, based.Version), changes, idempotency, cancellationToken);
+        CancellationToken cancellationToken
+    ) =>
+        TryWriteAsync(
+            catalog,
+            new WriteCondition(ConditionKind.VersionEquals, based.Version),
+            changes,
+            idempotency,
+            cancellationToken
+        );
 
     /// <summary>
-    /// The answer of a request that took effect before, or null. It is asked by a write whose condition never holds, because the catalog row
-    /// exists: stamps are looked up before conditions, so either the stamp answers or nothing happens.
+    /// The answer of a request that took effect before, or null. It is asked by a write whose condition never holds,
+    /// because the catalog row exists: stamps are looked up before conditions, so either the stamp answers or nothing
+    /// happens.
     /// </summary>
-    /// <exception cref="GrainDbException">The meta range cannot be asked, or the stamp's key belongs to another request.</exception>
-    public async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(IdempotencyStamp idempotency, CancellationToken cancellationToken)
+    /// <exception cref="GrainDbException">
+    /// The meta range cannot be asked, or the stamp's key belongs to another request.
+    /// </exception>
+    public async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
+        IdempotencyStamp idempotency,
+        CancellationToken cancellationToken
+    )
     {
         var snapshot = Current ?? await RefreshAsync(cancellationToken);
         return (await TryWriteAsync(snapshot.Catalog, NotExists, [], idempotency, cancellationToken)).Repeated;
     }
 
     /// <summary>Creates the database: succeeds once in its life.</summary>
-    public async Task<bool> TryCreateAsync(CatalogRow catalog, IEnumerable<MetaChange> changes, CancellationToken cancellationToken) =>
-        (await TryWriteAsync(catalog, NotExists, changes, idempotency: null, cancellationToken)).IsDone;
+    public async Task<bool> TryCreateAsync(
+        CatalogRow catalog,
+        IEnumerable<MetaChange> changes,
+        CancellationToken cancellationToken
+    ) => (await TryWriteAsync(catalog, NotExists, changes, idempotency: null, cancellationToken)).IsDone;
 
     /// <summary>The operations of the meta range's leader.</summary>
     /// <exception cref="GrainDbException">Nothing is heard of it.</exception>
@@ -160,7 +212,8 @@ internal sealed class MetaCache
         WriteCondition condition,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         var writes = changes
             .Select(change => change.ToWrite())
@@ -172,11 +225,18 @@ internal sealed class MetaCache
 
         // The write is what it is, whether or not the new view can be fetched now.
         await ((Task)RefreshAsync(cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return new(IsDone: result is { Failure: null, IsRepeated: false }, result.IsRepeated ? result.Answer : default(ReadOnlyMemory<byte>?));
+        return new(
+            IsDone: result is { Failure: null, IsRepeated: false },
+            result.IsRepeated ? result.Answer : default(ReadOnlyMemory<byte>?)
+        );
     }
 
     /// <summary>Writes, and repeats an attempt without an answer by its id.</summary>
-    private async Task<WriteResult> WriteAsync(KeyWrite[] writes, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    private async Task<WriteResult> WriteAsync(
+        KeyWrite[] writes,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         var attempts = new WriteAttempts(NewWriteId(), HasKey: false);
         TimeBudget? repeating = null;
@@ -185,8 +245,17 @@ internal sealed class MetaCache
             WriteResult result;
             try
             {
-                var request = new RangeWrite(writes, MetaRange.Generation) { Idempotency = idempotency, Id = attempts.Id, IsRepetition = attempts.IsRepetition };
-                result = await MetaLeader.WriteAsync(request).AsTask().WaitAsync(cancellationToken).OrThrowAsync(Failure.Unknown(ErrorCode.OutcomeUnknown, Silent));
+                var request = new RangeWrite(writes, MetaRange.Generation)
+                {
+                    Idempotency = idempotency,
+                    Id = attempts.Id,
+                    IsRepetition = attempts.IsRepetition,
+                };
+                result = await MetaLeader
+                    .WriteAsync(request)
+                    .AsTask()
+                    .WaitAsync(cancellationToken)
+                    .OrThrowAsync(Failure.Unknown(ErrorCode.OutcomeUnknown, Silent));
             }
             catch (GrainDbException exception)
             {
@@ -196,21 +265,35 @@ internal sealed class MetaCache
             if (attempts.Settle(result, out attempts) is { } settled)
                 return settled;
             repeating ??= new TimeBudget(_time, RepeatFor);
-            if (attempts.Unanswered is { } unanswered && !await repeating.Value.TryPauseAsync(RepeatPause, cancellationToken))
+            if (
+                attempts.Unanswered is { } unanswered
+                && !await repeating.Value.TryPauseAsync(RepeatPause, cancellationToken)
+            )
                 return WriteResult.Failed(unanswered);
         }
     }
 
     /// <summary>A route to the meta range that is stale for a moment is no concern of the callers.</summary>
-    private static GrainDbException Failed(Failure failure) => new(failure.Code == ErrorCode.RangeMoved
-        ? Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with { RetryAfter = TimeSpan.FromSeconds(1) }
-        : failure);
+    private static GrainDbException Failed(Failure failure) =>
+        new(
+            failure.Code == ErrorCode.RangeMoved
+                ? Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with
+                {
+                    RetryAfter = TimeSpan.FromSeconds(1),
+                }
+                : failure
+        );
 
-    /// <summary>A read that did not end in time, or failed otherwise, is a failure like any other to those who ask.</summary>
+    /// <summary>
+    /// A read that did not end in time, or failed otherwise, is a failure like any other to those who ask.
+    /// </summary>
     private async Task<T> ReadAsync<T>(Func<IKeyRange, ValueTask<T>> read)
         where T : IFailable<T>
     {
-        var result = await AskLeaderAsync(read).WaitAsync(Patience, _time).OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, Silent)).ConfigureAwait(false);
+        var result = await AskLeaderAsync(read)
+            .WaitAsync(Patience, _time)
+            .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, Silent))
+            .ConfigureAwait(false);
         return result.Failure is { } failure ? throw Failed(failure) : result;
     }
 
@@ -233,9 +316,16 @@ internal sealed class MetaCache
         try
         {
             var began = _time.GetTimestamp();
-            var catalog = await ReadAsync(leader => leader.ReadAsync(new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation))).ConfigureAwait(false);
+            var catalog = await ReadAsync(leader =>
+                    leader.ReadAsync(
+                        new RangeRead(MetaRows.Bytes(MetaRows.CatalogKey), Timestamp.Zero, MetaRange.Generation)
+                    )
+                )
+                .ConfigureAwait(false);
             if (!catalog.Found)
-                throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet"));
+                throw new GrainDbException(
+                    Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet")
+                );
             if (_current is { } current && current.Version == catalog.Version && _rows?.Version == current.Version)
             {
                 Volatile.Write(ref _confirmedAt, began);
@@ -283,7 +373,17 @@ internal sealed class MetaCache
         byte[]? resume = [];
         while (resume is not null)
         {
-            var scan = new RangeScan(resume, End: null, at, PageRows, Reverse: false, KeysOnly: false, KeyLimits.MaxScanPageBytes, Filter: null, MetaRange.Generation);
+            var scan = new RangeScan(
+                resume,
+                End: null,
+                at,
+                PageRows,
+                Reverse: false,
+                KeysOnly: false,
+                KeyLimits.MaxScanPageBytes,
+                Filter: null,
+                MetaRange.Generation
+            );
             var page = await ReadAsync(leader => leader.ScanAsync(scan)).ConfigureAwait(false);
             rows.AddRange(page.Items);
             resume = page.ResumeKey;

@@ -10,11 +10,13 @@ internal readonly record struct MetaChange(string Key, byte[]? Row)
 {
     public static MetaChange Put<T>(string key, T row) => new(key, MetaRows.Encode(row));
 
-    public static MetaChange Put(KeyspaceDescriptor keyspace, KeyspaceState state) => Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state));
+    public static MetaChange Put(KeyspaceDescriptor keyspace, KeyspaceState state) =>
+        Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state));
 
     public static MetaChange Delete(string key) => new(key, null);
 
-    public KeyWrite ToWrite() => Row is null
-        ? new KeyWrite(MetaRows.Bytes(Key), WriteKind.Delete, default, "", WriteCondition.None, null)
-        : new KeyWrite(MetaRows.Bytes(Key), WriteKind.Put, Row, MetaRows.ContentType, WriteCondition.None, null);
+    public KeyWrite ToWrite() =>
+        Row is null
+            ? new KeyWrite(MetaRows.Bytes(Key), WriteKind.Delete, default, "", WriteCondition.None, null)
+            : new KeyWrite(MetaRows.Bytes(Key), WriteKind.Put, Row, MetaRows.ContentType, WriteCondition.None, null);
 }

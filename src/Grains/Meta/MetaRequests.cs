@@ -5,19 +5,23 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// The meta range for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart. What certainly did not happen because it has no
-/// leader is tried again, as <see cref="Ranges.RangeCalls"/> does for keys, until the caller's time or <see cref="Patience"/> is over. The node's own loops use
-/// <see cref="MetaCache"/>: they come again anyway.
+/// The meta range for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart.
+/// What certainly did not happen because it has no leader is tried again, as <see cref="Ranges.RangeCalls"/> does for
+/// keys, until the caller's time or <see cref="Patience"/> is over. The node's own loops use <see cref="MetaCache"/>:
+/// they come again anyway.
 /// </summary>
 internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
 {
-    /// <summary>Most time of one step, however late the caller's deadline is. An election takes a second or two.</summary>
+    /// <summary>
+    /// Most time of one step, however late the caller's deadline is. An election takes a second or two.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <inheritdoc cref="MetaCache.RefreshAsync"/>
-    public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) => RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken);
+    public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
+        RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken);
 
     /// <summary>The same, but in a region that is cut off from the meta range it returns the last known view.</summary>
     public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
@@ -26,32 +30,50 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
         {
             return await RefreshAsync(cancellationToken);
         }
-        catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.RegionUnreachable && meta.Current is { } last)
+        catch (GrainDbException exception)
+            when (exception.Failure.Code == ErrorCode.RegionUnreachable && meta.Current is { } last)
         {
             return last;
         }
     }
 
     /// <inheritdoc cref="MetaCache.TryRefreshAsync"/>
-    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) => MetaCache.TryAsync(RefreshAsync, patience, time, cancellationToken);
+    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) =>
+        MetaCache.TryAsync(RefreshAsync, patience, time, cancellationToken);
 
-    /// <summary>Finds an active keyspace. This node's view may be older than the keyspace: then the meta range tells.</summary>
+    /// <summary>
+    /// Finds an active keyspace. This node's view may be older than the keyspace: then the meta range tells.
+    /// </summary>
     /// <returns>Null if there is none.</returns>
     /// <exception cref="GrainDbException">The meta range did not answer in time.</exception>
-    public async ValueTask<KeyspaceMap?> FindKeyspaceAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<KeyspaceMap?> FindKeyspaceAsync(
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (meta.Current?.FindActive(name) is { } known)
             return known;
         var isNew = await TryRefreshAsync(timeout, cancellationToken);
         return meta.Current?.FindActive(name) is { } map ? map
             : isNew ? null
-            : throw new GrainDbException(meta.WhyCutOff
-                ?? Failure.NotApplied(ErrorCode.Unavailable, $"this node does not know keyspace '{name}' and cannot look it up, because the meta range does not answer"));
+            : throw new GrainDbException(
+                meta.WhyCutOff
+                    ?? Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"this node does not know keyspace '{name}' and cannot look it up, "
+                            + "because the meta range does not answer"
+                    )
+            );
     }
 
     /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange}, CancellationToken)"/>
-    public async Task<bool> TryChangeAsync(MetaSnapshot based, CatalogRow catalog, IEnumerable<MetaChange> changes, CancellationToken cancellationToken) =>
-        (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
+    public async Task<bool> TryChangeAsync(
+        MetaSnapshot based,
+        CatalogRow catalog,
+        IEnumerable<MetaChange> changes,
+        CancellationToken cancellationToken
+    ) => (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
 
     /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange}, IdempotencyStamp?, CancellationToken)"/>
     public Task<MetaChangeResult> TryChangeAsync(
@@ -59,21 +81,28 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken
+    ) =>
         RunAsync(() => meta.TryChangeAsync(based, catalog, changes, idempotency, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="MetaCache.FindRepeatedAsync"/>
-    public Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(IdempotencyStamp idempotency, CancellationToken cancellationToken) =>
-        RunAsync(() => meta.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
+    public Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
+        IdempotencyStamp idempotency,
+        CancellationToken cancellationToken
+    ) => RunAsync(() => meta.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
 
-    /// <summary>The same for a step of several reads and conditional writes, which can be run again from its beginning.</summary>
-    public Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken) => RunAsync(
-        async () =>
-        {
-            await step();
-            return true;
-        },
-        cancellationToken);
+    /// <summary>
+    /// The same for a step of several reads and conditional writes, which can be run again from its beginning.
+    /// </summary>
+    public Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken) =>
+        RunAsync(
+            async () =>
+            {
+                await step();
+                return true;
+            },
+            cancellationToken
+        );
 
     private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
     {
@@ -85,12 +114,16 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
             {
                 return await attempt();
             }
-            catch (GrainDbException exception) when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
+            catch (GrainDbException exception)
+                when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
             {
                 failed = exception;
             }
 
-            await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Task.Delay(Pause, time, cancellationToken)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
             if (cancellationToken.IsCancellationRequested || budget.IsOver)
                 throw failed; // why, rather than that the time is over
         }

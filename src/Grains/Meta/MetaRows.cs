@@ -10,18 +10,24 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// The one row that every change of the meta range replaces by compare-and-set: it orders the changes and makes each of them
-/// conditional on everything that was read before it.
+/// The one row that every change of the meta range replaces by compare-and-set: it orders the changes and makes each of
+/// them conditional on everything that was read before it.
 /// </summary>
 /// <param name="DatabaseId">Drawn when the database is created; a node never joins another one.</param>
 /// <param name="NextRangeId">Range ids are never reused.</param>
 /// <param name="RingVersion">Grows with every change of a node's weight or state.</param>
 internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVersion)
 {
-    /// <summary>Whether the default eventual keyspace was created once: it is not created again when it was deleted. A database of before has none.</summary>
+    /// <summary>
+    /// Whether the default eventual keyspace was created once: it is not created again when it was deleted. A database
+    /// of before has none.
+    /// </summary>
     public bool HadCache { get; init; }
 
-    /// <summary>The regions in the order in which they joined. None is ever taken out, so a place in this list can stand for its region. Null in a database of before.</summary>
+    /// <summary>
+    /// The regions in the order in which they joined. None is ever taken out, so a place in this list can stand for its
+    /// region. Null in a database of before.
+    /// </summary>
     public string[]? Regions { get; init; }
 
     /// <summary>The id that the first range behind the meta range gets.</summary>
@@ -36,7 +42,9 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
 /// <param name="State">Where it is in its life.</param>
 internal sealed record KeyspaceRow(KeyspaceDescriptor Keyspace, KeyspaceState State);
 
-/// <summary>Only an active keyspace is visible; the other states are finished by whoever began, or by one of the live nodes.</summary>
+/// <summary>
+/// Only an active keyspace is visible; the other states are finished by whoever began, or by one of the live nodes.
+/// </summary>
 internal enum KeyspaceState
 {
     Active,
@@ -61,37 +69,65 @@ internal enum KeyspaceState
 /// <param name="Weight">Relative capacity; this row decides, not the node's configuration.</param>
 /// <param name="State">Topology state.</param>
 /// <param name="Http">HTTP endpoint; null when it serves none.</param>
-internal sealed record NodeRow(string Name, Guid Incarnation, string Region, double Weight, NodeState State, string? Http)
+internal sealed record NodeRow(
+    string Name,
+    Guid Incarnation,
+    string Region,
+    double Weight,
+    NodeState State,
+    string? Http
+)
 {
     /// <summary>The <see cref="RecordFormat"/> from which on prepare records may hold an expiry.</summary>
     public const int PreparesExpiry = 1;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node looks for sagas under both forms of an <c>Idempotency-Key</c>.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node looks for sagas under both forms of an
+    /// <c>Idempotency-Key</c>.
+    /// </summary>
     public const int BothKeyForms = 1;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node knows ranges that move: none moves before all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node knows ranges that move: none moves before all nodes do.
+    /// </summary>
     public const int MovesRanges = 2;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node knows ranges that were split: none is split before all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node knows ranges that were split: none is split before all nodes
+    /// do.
+    /// </summary>
     public const int SplitsRanges = 3;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node exports and imports versions: no backup or restore begins before all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node exports and imports versions: no backup or restore begins
+    /// before all nodes do.
+    /// </summary>
     public const int KnowsBackups = 4;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node reads writes with ids: no write gets one before all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node reads writes with ids: no write gets one before all nodes
+    /// do.
+    /// </summary>
     public const int KnowsWriteIds = 5;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node knows homes, readers and failovers: no keyspace gets regions before all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node knows homes, readers and failovers: no keyspace gets regions
+    /// before all nodes do.
+    /// </summary>
     public const int KnowsRegions = 6;
 
-    /// <summary>The <see cref="RecordFormat"/> from which on a node helps others to do without a silent node: requests wait for that one until all nodes do.</summary>
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node helps others to do without a silent node: requests wait for
+    /// that one until all nodes do.
+    /// </summary>
     public const int AvoidsSilentNodes = 7;
 
     /// <summary>The newest there is.</summary>
     public const int CurrentRecordFormat = AvoidsSilentNodes;
 
     /// <summary>
-    /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all nodes do. Zero, as of nodes of earlier versions: none.
+    /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all
+    /// nodes do. Zero, as of nodes of earlier versions: none.
     /// </summary>
     public int RecordFormat { get; init; }
 
@@ -102,7 +138,9 @@ internal sealed record NodeRow(string Name, Guid Incarnation, string Region, dou
     /// <summary>Whether a node that is draining is removed from the cluster when it holds nothing any more.</summary>
     public bool IsLeaving { get; init; }
 
-    /// <summary>Whether a node that is draining has nothing left: neither replicas nor hints. Only the node itself can tell.</summary>
+    /// <summary>
+    /// Whether a node that is draining has nothing left: neither replicas nor hints. Only the node itself can tell.
+    /// </summary>
     public bool IsEmpty { get; init; }
 }
 
@@ -127,15 +165,19 @@ internal static class MetaRows
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
 
-    public static string RangeKey(RangeId range) => RangePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+    public static string RangeKey(RangeId range) =>
+        RangePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
     public static string NodeKey(string name) => NodePrefix + name;
 
-    public static string MoveKey(RangeId range) => MovePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+    public static string MoveKey(RangeId range) =>
+        MovePrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
-    public static string SplitKey(RangeId range) => SplitPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+    public static string SplitKey(RangeId range) =>
+        SplitPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
-    public static string SuccessionKey(RangeId range) => SuccessionPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
+    public static string SuccessionKey(RangeId range) =>
+        SuccessionPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
     public static string FailoverKey(string id) => FailoverPrefix + id;
 
@@ -155,8 +197,13 @@ internal static class MetaRows
 }
 
 /// <remarks>Metadata only: the generated fast path writes a null byte array as an empty string.</remarks>
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-    IgnoreReadOnlyProperties = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    IgnoreReadOnlyProperties = true,
+    RespectRequiredConstructorParameters = true
+)]
 [JsonSerializable(typeof(CatalogRow))]
 [JsonSerializable(typeof(KeyspaceRow))]
 [JsonSerializable(typeof(NodeRow))]

@@ -32,7 +32,12 @@ internal sealed class MetaSnapshot
         BackupJobs = rows.BackupJobs;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
         LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
-        Abandoned = [.. keyspaces.Where(row => row.State == KeyspaceState.Restoring && !IsBeingRestored(row.Keyspace.Name)).Select(row => row.Keyspace)];
+        Abandoned =
+        [
+            .. keyspaces
+                .Where(row => row.State == KeyspaceState.Restoring && !IsBeingRestored(row.Keyspace.Name))
+                .Select(row => row.Keyspace),
+        ];
         Operations = rows.Operations;
         Plans = rows.Plans;
         Balancer = rows.Balancer;
@@ -41,7 +46,10 @@ internal sealed class MetaSnapshot
         _successions = rows.Successions.ToFrozenDictionary(succession => succession.Range.Id);
         HasReaders = ranges.Exists(range => range.Readers is not null);
         var byKeyspace = ranges.ToLookup(range => range.Keyspace);
-        _keyspaces = keyspaces.ToFrozenDictionary(row => row.Keyspace.Name, row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name]) { Failovers = FailoversOf(row.Keyspace) });
+        _keyspaces = keyspaces.ToFrozenDictionary(
+            row => row.Keyspace.Name,
+            row => new KeyspaceMap(row, byKeyspace[row.Keyspace.Name]) { Failovers = FailoversOf(row.Keyspace) }
+        );
         _ranges = ranges.ToFrozenDictionary(range => range.Id);
         _moves = rows.Moves.Where(move => _ranges.ContainsKey(move.Range)).ToFrozenDictionary(move => move.Range);
         _splits = rows.Splits.ToFrozenDictionary(split => split.Range);
@@ -52,8 +60,21 @@ internal sealed class MetaSnapshot
             .GroupBy(node => node.Region)
             .ToFrozenDictionary(
                 region => region.Key,
-                region => new HashRing(catalog.RingVersion, region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()));
-        Regions = [.. (catalog.Regions ?? []).Union(ranges.Where(range => range.Id == RangeId.Meta).Select(range => RegionOf(range.Replicas[0].Node)).OfType<string>(), StringComparer.Ordinal)];
+                region => new HashRing(
+                    catalog.RingVersion,
+                    region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()
+                )
+            );
+        Regions =
+        [
+            .. (catalog.Regions ?? []).Union(
+                ranges
+                    .Where(range => range.Id == RangeId.Meta)
+                    .Select(range => RegionOf(range.Replicas[0].Node))
+                    .OfType<string>(),
+                StringComparer.Ordinal
+            ),
+        ];
         WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
         RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
         AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
@@ -145,7 +166,8 @@ internal sealed class MetaSnapshot
     public KeyspaceMap? FindKeyspace(string name) => _keyspaces.GetValueOrDefault(name);
 
     /// <summary>A keyspace that clients see.</summary>
-    public KeyspaceMap? FindActive(string name) => FindKeyspace(name) is { State: KeyspaceState.Active } map ? map : null;
+    public KeyspaceMap? FindActive(string name) =>
+        FindKeyspace(name) is { State: KeyspaceState.Active } map ? map : null;
 
     /// <summary>A range, also one that is only about to be split off: its replicas are being made.</summary>
     public RangeDescriptor? FindRange(RangeId range) => _ranges.GetValueOrDefault(range) ?? FindSplitInto(range)?.New;
@@ -173,29 +195,44 @@ internal sealed class MetaSnapshot
     /// <summary>What replaced a range; null if nothing did.</summary>
     public SuccessionRow? FindSuccession(RangeId range) => _successions.GetValueOrDefault(range);
 
-    /// <summary>The range that answers for the transactions of a range: itself, or its last successor. Null if that is deleted.</summary>
-    public RangeDescriptor? FindHeir(RangeId range) => FindSuccession(range) is { } succession ? FindHeir(succession.Successor) : FindRange(range);
+    /// <summary>
+    /// The range that answers for the transactions of a range: itself, or its last successor. Null if that is deleted.
+    /// </summary>
+    public RangeDescriptor? FindHeir(RangeId range) =>
+        FindSuccession(range) is { } succession ? FindHeir(succession.Successor) : FindRange(range);
 
-    private FailoverRow[] FailoversOf(KeyspaceDescriptor keyspace) => keyspace.FailedOverAt.IsZero
-        ? []
-        : [.. Failovers.Where(failover => failover.SwitchedAt > keyspace.CreatedAt && failover.Keyspaces.Contains(keyspace.Name, StringComparer.Ordinal))];
+    private FailoverRow[] FailoversOf(KeyspaceDescriptor keyspace) =>
+        keyspace.FailedOverAt.IsZero
+            ? []
+            :
+            [
+                .. Failovers.Where(failover =>
+                    failover.SwitchedAt > keyspace.CreatedAt
+                    && failover.Keyspaces.Contains(keyspace.Name, StringComparer.Ordinal)
+                ),
+            ];
 
     public BackupJob? FindJob(string id) => BackupJobs.FirstOrDefault(row => row.Job.Id == id)?.Job;
 
     /// <summary>Whether a running restore creates a keyspace of this name.</summary>
-    public bool IsBeingRestored(string keyspace) => RunningJob?.Job is { Kind: BackupJobKind.Restore } job && job.Keyspaces.Contains(keyspace);
+    public bool IsBeingRestored(string keyspace) =>
+        RunningJob?.Job is { Kind: BackupJobKind.Restore } job && job.Keyspaces.Contains(keyspace);
 
     public NodeRow? FindNode(string name) => Nodes.FirstOrDefault(node => node.Name == name);
 
-    /// <summary>All regions that the database has or had, in the order in which they joined. Keyspaces of the first start are at home in the first.</summary>
+    /// <summary>
+    /// All regions that the database has or had, in the order in which they joined. Keyspaces of the first start are at
+    /// home in the first.
+    /// </summary>
     public IReadOnlyList<string> Regions { get; }
 
     /// <summary>The region of a node; null if there is no such node.</summary>
     public string? RegionOf(string node) => FindNode(node)?.Region;
 
     /// <summary>
-    /// Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. A range that is still to be split at a new prefix stays as it
-    /// is, with the readers that it has. Null if its region is not known.
+    /// Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. A
+    /// range that is still to be split at a new prefix stays as it is, with the readers that it has. Null if its region
+    /// is not known.
     /// </summary>
     public HomeRule? RuleOf(RangeDescriptor range)
     {
@@ -203,7 +240,9 @@ internal sealed class MetaSnapshot
         var isUncut = map is not null && map.CutsInside(range).Length > 0;
         if (!isUncut && map?.Keyspace.Regions?.RuleFor(range.Start) is { } rule)
             return rule;
-        string[] readers = isUncut ? [.. (range.Readers ?? []).Select(reader => RegionOf(reader.Node)).OfType<string>()] : [];
+        string[] readers = isUncut
+            ? [.. (range.Readers ?? []).Select(reader => RegionOf(reader.Node)).OfType<string>()]
+            : [];
         return RegionOf(range.Replicas[0].Node) is { } region ? new HomeRule("", region) { Readers = readers } : null;
     }
 
@@ -213,20 +252,34 @@ internal sealed class MetaSnapshot
     /// <summary>Whether nothing will come back from a node: it is lost, was removed, or never was there.</summary>
     public bool IsGone(string node) => Lost.Contains(node) || FindNode(node) is null or { State: NodeState.Removed };
 
-    /// <summary>Whether ranges may move: all nodes know of it. One of an earlier version that is lost must not keep the others from replacing it.</summary>
+    /// <summary>
+    /// Whether ranges may move: all nodes know of it. One of an earlier version that is lost must not keep the others
+    /// from replacing it.
+    /// </summary>
     public bool MayMove => Members.All(node => node.RecordFormat >= NodeRow.MovesRanges || Lost.Contains(node.Name));
 
     /// <summary>
-    /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no harm. With linked regions it is in that of
-    /// the meta range's first live replica, so two regions that miss only each other do not both take the part.
+    /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no
+    /// harm. With linked regions it is in that of the meta range's first live replica, so two regions that miss only
+    /// each other do not both take the part.
     /// </summary>
     public string? FirstLive(LiveNodes live)
     {
-        var region = live.HasFarNodes && FindRange(RangeId.Meta)?.Nodes.FirstOrDefault(name => live.Find(name) is not null) is { } first ? RegionOf(first) : null;
-        return Members.Where(node => (region is null || node.Region == region) && live.Find(node.Name) is not null).Select(node => node.Name).Min(StringComparer.Ordinal);
+        var region =
+            live.HasFarNodes
+            && FindRange(RangeId.Meta)?.Nodes.FirstOrDefault(name => live.Find(name) is not null) is { } first
+                ? RegionOf(first)
+                : null;
+        return Members
+            .Where(node => (region is null || node.Region == region) && live.Find(node.Name) is not null)
+            .Select(node => node.Name)
+            .Min(StringComparer.Ordinal);
     }
 
-    /// <summary>Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no row yet.</summary>
+    /// <summary>
+    /// Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no
+    /// row yet.
+    /// </summary>
     public bool WritesHaveIds { get; }
 
     /// <summary>Whether a version may name the API key that wrote it.</summary>

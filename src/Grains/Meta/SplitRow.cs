@@ -5,51 +5,105 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// A range that is being split, from before its leader logs the split until the new range is led. So every node knows the new range before any log mentions it. Keyed by the old range.
+/// A range that is being split, from before its leader logs the split until the new range is led. So every node knows
+/// the new range before any log mentions it. Keyed by the old range.
 /// </summary>
 /// <param name="Range">The old range, which keeps the lower part.</param>
 /// <param name="New">The new range. Clients do not see it before <see cref="IsDivided"/>.</param>
 /// <param name="Epoch">
-/// The epoch of the leader that works on it. A leader writes its own before it logs the split, and removes the row only as long as that is there: it may have a successor that goes on.
+/// The epoch of the leader that works on it. A leader writes its own before it logs the split, and removes the row only
+/// as long as that is there: it may have a successor that goes on.
 /// </param>
 internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
 {
-    /// <summary>Whether both ranges have their rows. Replicas of the old range keep what belongs to the new one until this row is gone.</summary>
+    /// <summary>
+    /// Whether both ranges have their rows. Replicas of the old range keep what belongs to the new one until this row
+    /// is gone.
+    /// </summary>
     public bool IsDivided { get; init; }
 
-    /// <summary>The new range takes the part of the old one that begins at a key, with a replica beside each of its voters.</summary>
-    public static SplitRow Plan(MetaSnapshot snapshot, RangeDescriptor range, byte[] key, ReplicaDescriptor[] voters, Epoch epoch)
+    /// <summary>
+    /// The new range takes the part of the old one that begins at a key, with a replica beside each of its voters.
+    /// </summary>
+    public static SplitRow Plan(
+        MetaSnapshot snapshot,
+        RangeDescriptor range,
+        byte[] key,
+        ReplicaDescriptor[] voters,
+        Epoch epoch
+    )
     {
-        // Its leader is the node of its home that leads least of this keyspace: the ranges of other keyspaces may be idle.
-        double Leads(string name, IEnumerable<RangeDescriptor> ranges) => ranges.Count(other => other.Replicas[0].Node == name) / (snapshot.FindNode(name)?.Weight ?? 1);
+        // Its leader is the node of its home that leads least of this keyspace: the ranges of other keyspaces may be
+        // idle.
+        double Leads(string name, IEnumerable<RangeDescriptor> ranges) =>
+            ranges.Count(other => other.Replicas[0].Node == name) / (snapshot.FindNode(name)?.Weight ?? 1);
         var home = snapshot.RegionOf(range.Replicas[0].Node);
         var replicas = voters
             .OrderBy(voter => snapshot.RegionOf(voter.Node) != home)
             .ThenBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
             .ThenBy(voter => Leads(voter.Node, snapshot.Ranges))
             .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
-        return new SplitRow(range.Id, new RangeDescriptor(new RangeId(snapshot.Catalog.NextRangeId), range.Keyspace, key, range.End, Generation: 1, [.. replicas]), epoch.Value);
+        return new SplitRow(
+            range.Id,
+            new RangeDescriptor(
+                new RangeId(snapshot.Catalog.NextRangeId),
+                range.Keyspace,
+                key,
+                range.End,
+                Generation: 1,
+                [.. replicas]
+            ),
+            epoch.Value
+        );
     }
 
     /// <summary>The same for another leader, whose voters may be others.</summary>
     public SplitRow ClaimedBy(ReplicaDescriptor[] voters, Epoch epoch)
     {
         var kept = New.Replicas.Where(replica => Array.Exists(voters, voter => voter.Node == replica.Node));
-        var added = voters.Where(voter => New.On(voter.Node) is null).Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
+        var added = voters
+            .Where(voter => New.On(voter.Node) is null)
+            .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
         return this with { New = New with { Replicas = [.. kept, .. added] }, Epoch = epoch.Value };
     }
 
-    /// <summary>What changes in the meta range once the split is in the log. If the old range is moving, so is the new one.</summary>
+    /// <summary>
+    /// What changes in the meta range once the split is in the log. If the old range is moving, so is the new one.
+    /// </summary>
     public IEnumerable<MetaChange> Divide(MetaSnapshot snapshot, RangeDescriptor range, DateTimeOffset now)
     {
-        yield return MetaChange.Put(MetaRows.RangeKey(Range), range with { End = New.Start, Generation = range.Generation + 1 });
+        yield return MetaChange.Put(
+            MetaRows.RangeKey(Range),
+            range with
+            {
+                End = New.Start,
+                Generation = range.Generation + 1,
+            }
+        );
         yield return MetaChange.Put(MetaRows.RangeKey(New.Id), New);
         yield return MetaChange.Put(MetaRows.SplitKey(Range), this with { IsDivided = true });
         if (snapshot.FindMove(Range) is { IsReached: false } move)
-            yield return MetaChange.Put(MetaRows.MoveKey(New.Id), new MoveRow(New.Id, move.Operation, move.Target) { Source = [.. New.Nodes] });
+            yield return MetaChange.Put(
+                MetaRows.MoveKey(New.Id),
+                new MoveRow(New.Id, move.Operation, move.Target) { Source = [.. New.Nodes] }
+            );
         if (snapshot.Balancer is { } balancer)
-            yield return MetaChange.Put(MetaRows.BalancerKey, balancer with { SplitKeyspaces = [.. (balancer.SplitKeyspaces ?? []).Union([range.Keyspace], StringComparer.Ordinal)] });
-        var shown = new OperationRow(OperationView.IdOfSplit(New.Id), OperationKind.Split, Node: null, now) { State = OperationState.Done, EndedAt = now, Moves = [] };
+            yield return MetaChange.Put(
+                MetaRows.BalancerKey,
+                balancer with
+                {
+                    SplitKeyspaces =
+                    [
+                        .. (balancer.SplitKeyspaces ?? []).Union([range.Keyspace], StringComparer.Ordinal),
+                    ],
+                }
+            );
+        var shown = new OperationRow(OperationView.IdOfSplit(New.Id), OperationKind.Split, Node: null, now)
+        {
+            State = OperationState.Done,
+            EndedAt = now,
+            Moves = [],
+        };
         yield return MetaChange.Put(MetaRows.OperationKey(shown.Id), shown);
         foreach (var old in OperationRow.ForgetOld(snapshot))
             yield return old;

@@ -8,8 +8,9 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// Where a range should be, while it is not there, or while replicas that it left are still to be deleted. The leader of a strong range reads it and changes the voters; for an
-/// eventual partition the balancer does both steps. So whoever dies, another node goes on from this row.
+/// Where a range should be, while it is not there, or while replicas that it left are still to be deleted. The leader
+/// of a strong range reads it and changes the voters; for an eventual partition the balancer does both steps. So
+/// whoever dies, another node goes on from this row.
 /// </summary>
 /// <param name="Range">The range.</param>
 /// <param name="Operation">The operation that the move belongs to.</param>
@@ -26,8 +27,8 @@ internal sealed record MoveRow(RangeId Range, string Operation, string[] Target)
     public long? Bytes { get; init; }
 
     /// <summary>
-    /// Of an eventual partition while it moves: the replicas that it will have. Every level is then met both in them and in those before
-    /// (<see cref="Interfaces.Eventual.PartitionConfiguration"/>).
+    /// Of an eventual partition while it moves: the replicas that it will have. Every level is then met both in them
+    /// and in those before (<see cref="Interfaces.Eventual.PartitionConfiguration"/>).
     /// </summary>
     public ReplicaDescriptor[]? Incoming { get; init; }
 
@@ -48,7 +49,10 @@ internal sealed record MoveRow(RangeId Range, string Operation, string[] Target)
 /// <param name="StartedAt">When it began.</param>
 internal sealed record OperationRow(string Id, OperationKind Kind, string? Node, DateTimeOffset StartedAt)
 {
-    /// <summary>Operations that have ended and are still shown. As many splits are shown besides, so that they do not push the others out.</summary>
+    /// <summary>
+    /// Operations that have ended and are still shown. As many splits are shown besides, so that they do not push the
+    /// others out.
+    /// </summary>
     private const int MaxEnded = 20;
 
     public OperationState State { get; init; }
@@ -64,7 +68,9 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     /// <summary>Bytes that were expected, once it has ended.</summary>
     public long Forecast { get; init; }
 
-    /// <summary>The first of its moves as they ended; null while it runs, when <see cref="MoveRow"/> has them.</summary>
+    /// <summary>
+    /// The first of its moves as they ended; null while it runs, when <see cref="MoveRow"/> has them.
+    /// </summary>
     public MoveView[]? Moves { get; init; }
 
     /// <summary>What a forced failover leaves undone; null for other operations.</summary>
@@ -78,35 +84,50 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Keyspace { get; init; }
 
-    /// <summary>Whether it is done when the ranges are where their rules say, whichever operation moves them. No other operation ends it.</summary>
+    /// <summary>
+    /// Whether it is done when the ranges are where their rules say, whichever operation moves them. No other operation
+    /// ends it.
+    /// </summary>
     public bool FollowsRules => Kind is OperationKind.Regions or OperationKind.Failover;
 
-    /// <summary>The id of the operation that carries out the regions which a keyspace got with its present generation.</summary>
-    public static string IdOfRegions(KeyspaceDescriptor keyspace) => FormattableString.Invariant($"regions-{keyspace.Name}-{keyspace.Generation}");
+    /// <summary>
+    /// The id of the operation that carries out the regions which a keyspace got with its present generation.
+    /// </summary>
+    public static string IdOfRegions(KeyspaceDescriptor keyspace) =>
+        FormattableString.Invariant($"regions-{keyspace.Name}-{keyspace.Generation}");
 
     /// <summary>Whether it runs and carries out the rules of a keyspace.</summary>
-    public bool Covers(string keyspace) => FollowsRules && State == OperationState.Running && (Keyspace is null || Keyspace == keyspace);
+    public bool Covers(string keyspace) =>
+        FollowsRules && State == OperationState.Running && (Keyspace is null || Keyspace == keyspace);
 
     /// <summary>Deletes the rows of the oldest operations that have ended.</summary>
-    public static IEnumerable<MetaChange> ForgetOld(MetaSnapshot snapshot) => snapshot.Operations
-        .Where(old => old.EndedAt is not null)
-        .GroupBy(old => old.Kind == OperationKind.Split)
-        .SelectMany(ended => ended.OrderByDescending(old => old.EndedAt).Skip(MaxEnded))
-        .Select(old => MetaChange.Delete(MetaRows.OperationKey(old.Id)));
+    public static IEnumerable<MetaChange> ForgetOld(MetaSnapshot snapshot) =>
+        snapshot
+            .Operations.Where(old => old.EndedAt is not null)
+            .GroupBy(old => old.Kind == OperationKind.Split)
+            .SelectMany(ended => ended.OrderByDescending(old => old.EndedAt).Skip(MaxEnded))
+            .Select(old => MetaChange.Delete(MetaRows.OperationKey(old.Id)));
 }
 
 /// <summary>What the balancer remembers.</summary>
-/// <param name="Basis">The nodes for which the ranges were placed last, see <see cref="Topology.PlacementPlanner.BasisOf"/>.</param>
+/// <param name="Basis">
+/// The nodes for which the ranges were placed last, see <see cref="Topology.PlacementPlanner.BasisOf"/>.
+/// </param>
 /// <param name="IsOff">Whether ranges stay where they are unless a node leaves or is lost.</param>
 internal sealed record BalancerRow(string Basis, bool IsOff)
 {
-    /// <summary>Nodes that are down for so long that their replicas are made anew elsewhere. They count as lost until they are up again, whichever node is the balancer.</summary>
+    /// <summary>
+    /// Nodes that are down for so long that their replicas are made anew elsewhere. They count as lost until they are
+    /// up again, whichever node is the balancer.
+    /// </summary>
     public string[]? Lost { get; init; }
 
     /// <summary>Whether more ranges should move than one operation takes: another one follows.</summary>
     public bool IsPartial { get; init; }
 
-    /// <summary>Keyspaces whose ranges were split since they were placed. Both parts of a range begin on the same nodes.</summary>
+    /// <summary>
+    /// Keyspaces whose ranges were split since they were placed. Both parts of a range begin on the same nodes.
+    /// </summary>
     public string[]? SplitKeyspaces { get; init; }
 }
 

@@ -11,21 +11,25 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
     /// <summary>The loop runs from the start of this stage to its stop.</summary>
     protected virtual int Stage => NodeStage.Work;
 
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(GetType().Name, Stage, StartAsync, StopAsync);
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(GetType().Name, Stage, StartAsync, StopAsync);
 
     public void Dispose() => _stopping.Dispose();
 
     /// <summary>Gets an error if the loop ends unexpectedly.</summary>
     protected abstract ILogger Logger { get; }
 
-    /// <summary>Runs until the token is cancelled. An <see cref="OperationCanceledException"/> then is a normal end.</summary>
-    /// <remarks>Wait for grain calls with the token. In a silo that was declared dead, a call can take a second to fail, and the comeback waits for this loop.</remarks>
+    /// <summary>
+    /// Runs until the token is cancelled. An <see cref="OperationCanceledException"/> then is a normal end.
+    /// </summary>
+    /// <remarks>
+    /// Wait for grain calls with the token. In a silo that was declared dead, a call can take a second to fail, and the
+    /// comeback waits for this loop.
+    /// </remarks>
     protected abstract Task RunAsync(CancellationToken stopping);
 
     /// <summary>Called once when the node begins to stop, before the token is cancelled.</summary>
-    protected virtual void OnStopping()
-    {
-    }
+    protected virtual void OnStopping() { }
 
     /// <summary>The node starts no later stage before this task completes.</summary>
     protected virtual Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -36,7 +40,10 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
         return StartedAsync(cancellationToken);
     }
 
-    /// <summary>Logs a failure of the loop. Otherwise it would stay unnoticed until the node stops, because nothing awaits the loop before.</summary>
+    /// <summary>
+    /// Logs a failure of the loop. Otherwise it would stay unnoticed until the node stops, because nothing awaits the
+    /// loop before.
+    /// </summary>
     private async Task RunAndLogFailureAsync()
     {
         try

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Serializes the checkpoints of one open replica. Due checkpoints are written at a limited rate. A caller who needs a checkpoint speeds up the running one,
-/// and then gets its own. Closing the replica cancels the running checkpoint and waits for its end.
+/// Serializes the checkpoints of one open replica. Due checkpoints are written at a limited rate. A caller who needs a
+/// checkpoint speeds up the running one, and then gets its own. Closing the replica cancels the running checkpoint and
+/// waits for its end.
 /// </summary>
 /// <param name="write">Writes a checkpoint, and blocks meanwhile. Must not throw.</param>
 /// <param name="time">The time provider that limits the rate.</param>
@@ -43,7 +44,9 @@ internal sealed class CheckpointTurn(Func<CheckpointPace?, CancellationToken, Ls
     }
 
     /// <summary>Writes a checkpoint at full speed, after the one that is being written.</summary>
-    /// <returns>The checkpoint's LSN; null if the replica is closing, or if writing failed, which the node has logged.</returns>
+    /// <returns>
+    /// The checkpoint's LSN; null if the replica is closing, or if writing failed, which the node has logged.
+    /// </returns>
     public async Task<Lsn?> NowAsync()
     {
         Interlocked.Increment(ref _waiting);
@@ -74,14 +77,23 @@ internal sealed class CheckpointTurn(Func<CheckpointPace?, CancellationToken, Ls
     /// <summary>Cancels the running checkpoint and prevents new ones, because the replica will be closed.</summary>
     public Task EndAsync() => _closing.CancelAsync();
 
-    /// <summary>Calls <see cref="EndAsync"/>, and waits for the end of the running checkpoint. The closing code calls it once.</summary>
+    /// <summary>
+    /// Calls <see cref="EndAsync"/>, and waits for the end of the running checkpoint. The closing code calls it once.
+    /// </summary>
     public async Task CloseAsync()
     {
         await EndAsync();
         await _turn.WaitAsync();
     }
 
-    /// <summary>Writing blocks for seconds, so it must not take one of the pool's few threads (<see cref="DiskThreads"/>).</summary>
+    /// <summary>
+    /// Writing blocks for seconds, so it must not take one of the pool's few threads (<see cref="DiskThreads"/>).
+    /// </summary>
     private Task<Lsn?> WriteAsync(CheckpointPace? pace, CancellationToken cancellationToken) =>
-        Task.Factory.StartNew(() => write(pace, cancellationToken), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task.Factory.StartNew(
+            () => write(pace, cancellationToken),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
 }

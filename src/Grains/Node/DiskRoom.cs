@@ -5,7 +5,9 @@ namespace GrainDb.Grains.Node;
 /// <summary>The free space on the volume of a data directory, as last measured.</summary>
 /// <param name="files">Access to the volume.</param>
 /// <param name="directory">The data directory.</param>
-/// <param name="needed">Free bytes below which the logs refuse writes: with less, a write of the largest size might not fit.</param>
+/// <param name="needed">
+/// Free bytes below which the logs refuse writes: with less, a write of the largest size might not fit.
+/// </param>
 internal sealed class DiskRoom(IWalFileSystem files, string directory, long needed)
 {
     private volatile string? _whyFull;
@@ -24,6 +26,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     {
         var free = files.FreeBytes(directory);
         Volatile.Write(ref _freeBytes, free);
-        _whyFull = free >= needed ? null : $"the disk of {directory} is full: {free} bytes are free, writes need {needed}";
+        _whyFull =
+            free >= needed ? null : $"the disk of {directory} is full: {free} bytes are free, writes need {needed}";
     }
 }

@@ -1,10 +1,11 @@
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Adjusts the minimum size of the thread pool to the number of threads that wait for the disk. Ranges flush on pool threads. The pool replaces blocked threads
-/// only slowly, so this class lets it create one more thread for each waiting one at once. A high constant minimum would be worse: when no thread waits, too
-/// many are runnable and compete for the processors. On two cores, 32 instead of 2 threads cost a third more processor time for each read and tripled the 99th
-/// percentile.
+/// Adjusts the minimum size of the thread pool to the number of threads that wait for the disk. Ranges flush on pool
+/// threads. The pool replaces blocked threads only slowly, so this class lets it create one more thread for each
+/// waiting one at once. A high constant minimum would be worse: when no thread waits, too many are runnable and compete
+/// for the processors. On two cores, 32 instead of 2 threads cost a third more processor time for each read and tripled
+/// the 99th percentile.
 /// </summary>
 internal sealed class DiskThreads : IDisposable
 {
@@ -36,7 +37,9 @@ internal sealed class DiskThreads : IDisposable
     /// <summary>The instance for the process's thread pool, which all its nodes share.</summary>
     public static DiskThreads OfProcess { get; } = new(Environment.ProcessorCount, SetPoolMinimum, TimeProvider.System);
 
-    /// <summary>Raises the minimum when no thread waits, for a host whose own code needs more threads than processors.</summary>
+    /// <summary>
+    /// Raises the minimum when no thread waits, for a host whose own code needs more threads than processors.
+    /// </summary>
     public void KeepAtLeast(int threads)
     {
         lock (_gate)

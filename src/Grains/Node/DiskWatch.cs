@@ -5,10 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Measures the free space of the data directory, and logs when the disk becomes full and when it has space again. This happens once for the node, not for each
-/// replica.
+/// Measures the free space of the data directory, and logs when the disk becomes full and when it has space again. This
+/// happens once for the node, not for each replica.
 /// </summary>
-internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<DiskWatch> logger) : BackgroundLoop
+internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<DiskWatch> logger)
+    : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
 
@@ -25,8 +26,17 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
         using var meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
         var directory = new KeyValuePair<string, object?>("directory", room.Directory);
         meter.CreateObservableGauge(
-            "graindb.disk.full", () => new Measurement<int>(room.WhyFull is null ? 0 : 1, directory), "{disk}", "1 while the disk of the data directory is full and writes are refused.");
-        meter.CreateObservableGauge("graindb.disk.free", () => new Measurement<long>(room.FreeBytes, directory), "By", "Free bytes on the disk of the data directory.");
+            "graindb.disk.full",
+            () => new Measurement<int>(room.WhyFull is null ? 0 : 1, directory),
+            "{disk}",
+            "1 while the disk of the data directory is full and writes are refused."
+        );
+        meter.CreateObservableGauge(
+            "graindb.disk.free",
+            () => new Measurement<long>(room.FreeBytes, directory),
+            "By",
+            "Free bytes on the disk of the data directory."
+        );
         using var timer = new SharedTimer(Round, time);
         do
         {
@@ -39,8 +49,7 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
             {
                 DiskWatchLog.Unknown(logger, room.Directory, exception.Message);
             }
-        }
-        while (await timer.WaitForNextTickAsync(stopping));
+        } while (await timer.WaitForNextTickAsync(stopping));
     }
 
     private void LogChange(DiskRoom room)

@@ -2,7 +2,10 @@ using GrainDb.Engine.Wal;
 
 namespace GrainDb.Grains.Node;
 
-/// <summary>Reads and atomically replaces small files. A new version gets a temporary name, fsync, its final name, and an fsync of the directory.</summary>
+/// <summary>
+/// Reads and atomically replaces small files. A new version gets a temporary name, fsync, its final name, and an fsync
+/// of the directory.
+/// </summary>
 internal static class DurableFile
 {
     public static byte[] ReadAll(IWalFileSystem files, string path)

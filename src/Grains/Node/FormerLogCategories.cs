@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Keeps log settings of <c>1969709</c> working. Log categories are the names of classes, and some classes have moved since. Rules in <c>Logging:LogLevel</c>
-/// for an old category, or for a prefix of it, also apply to the new one.
+/// Keeps log settings of <c>1969709</c> working. Log categories are the names of classes, and some classes have moved
+/// since. Rules in <c>Logging:LogLevel</c> for an old category, or for a prefix of it, also apply to the new one.
 /// </summary>
 internal static class FormerLogCategories
 {
@@ -22,11 +22,14 @@ internal static class FormerLogCategories
     /// <summary>Repeats each rule for an old category under the new one.</summary>
     public static void Apply(LoggerFilterOptions options)
     {
-        // The last matching rule wins. So the most specific old rule comes last among the copies, and explicit rules for the new name follow them.
-        var repeated = options.Rules
-            .OrderBy(rule => rule.CategoryName?.Length ?? 0)
-            .SelectMany(rule => Moved.Where(moved => Covers(rule, moved.Former) && !Covers(rule, moved.Now)), (rule, moved) =>
-                new LoggerFilterRule(rule.ProviderName, moved.Now, rule.LogLevel, rule.Filter))
+        // The last matching rule wins. So the most specific old rule comes last among the copies, and explicit rules
+        // for the new name follow them.
+        var repeated = options
+            .Rules.OrderBy(rule => rule.CategoryName?.Length ?? 0)
+            .SelectMany(
+                rule => Moved.Where(moved => Covers(rule, moved.Former) && !Covers(rule, moved.Now)),
+                (rule, moved) => new LoggerFilterRule(rule.ProviderName, moved.Now, rule.LogLevel, rule.Filter)
+            )
             .ToList();
         for (var i = 0; i < repeated.Count; i++)
             options.Rules.Insert(i, repeated[i]);

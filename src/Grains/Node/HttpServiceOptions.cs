@@ -9,8 +9,8 @@ namespace GrainDb.Grains.Sagas.Http;
 public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionary<string, string?> Actions)
 {
     /// <summary>
-    /// Whether calls send the <c>Idempotency-Key</c> as a string in quotes, as the IETF draft of the header requires. Steps that are already scheduled keep
-    /// their form.
+    /// Whether calls send the <c>Idempotency-Key</c> as a string in quotes, as the IETF draft of the header requires.
+    /// Steps that are already scheduled keep their form.
     /// </summary>
     public bool QuotedKeys { get; init; }
 
@@ -25,11 +25,20 @@ public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionar
     {
         if (!SagaDefinition.IsName(Name, SagaLimits.MaxNameLength))
             return $"a service's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -";
-        if (!Url.IsAbsoluteUri || Url.Scheme is not ("http" or "https") || Url.UserInfo.Length > 0 || Url.Fragment.Length > 0)
+        if (
+            !Url.IsAbsoluteUri
+            || Url.Scheme is not ("http" or "https")
+            || Url.UserInfo.Length > 0
+            || Url.Fragment.Length > 0
+        )
             return "the URL must be http:// or https://, without user and fragment";
         if (Actions.Count is 0 or > MaxActions)
             return $"a service has 1 to {MaxActions} actions";
-        return Actions.Keys.Concat(Actions.Values.OfType<string>()).FirstOrDefault(action => !SagaDefinition.IsName(action, SagaLimits.MaxNameLength)) is { } wrong
+        return
+            Actions
+                .Keys.Concat(Actions.Values.OfType<string>())
+                .FirstOrDefault(action => !SagaDefinition.IsName(action, SagaLimits.MaxNameLength))
+                is { } wrong
             ? $"action '{wrong}': a name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
             : null;
     }

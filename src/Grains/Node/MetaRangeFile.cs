@@ -8,15 +8,17 @@ namespace GrainDb.Grains.Node;
 
 /// <summary>The location of the meta range, as a node knows it.</summary>
 /// <param name="MetaRange">The meta range's descriptor.</param>
-/// <param name="AsOf">Version of the catalog row when this descriptor was first read from the meta range; zero if it came from elsewhere.</param>
+/// <param name="AsOf">
+/// Version of the catalog row when this descriptor was first read from the meta range; zero if it came from elsewhere.
+/// </param>
 internal sealed record MetaPlace(RangeDescriptor MetaRange, ulong AsOf)
 {
     public const string Keyspace = "system.meta";
 }
 
 /// <summary>
-/// <c>meta.json</c>: the last known location of the meta range, through which a node finds everything else. It is only a hint. A node that no longer has the
-/// meta range says so, and the epochs of the replicas decide.
+/// <c>meta.json</c>: the last known location of the meta range, through which a node finds everything else. It is only
+/// a hint. A node that no longer has the meta range says so, and the epochs of the replicas decide.
 /// </summary>
 internal static class MetaRangeFile
 {
@@ -30,13 +32,16 @@ internal static class MetaRangeFile
         new(RangeId.Meta, MetaPlace.Keyspace, [], null, Generation: 1, replicas);
 
     /// <summary>Whether the ids of the replicas are known.</summary>
-    public static bool IsFormed(RangeDescriptor metaRange) => Array.TrueForAll(metaRange.Replicas, replica => replica.Id != Guid.Empty);
+    public static bool IsFormed(RangeDescriptor metaRange) =>
+        Array.TrueForAll(metaRange.Replicas, replica => replica.Id != Guid.Empty);
 
     /// <summary>Whether a found location should replace the known one.</summary>
     public static bool IsNewer(MetaPlace found, MetaPlace known) =>
-        IsFormed(found.MetaRange) && (!IsFormed(known.MetaRange) || (found.AsOf > known.AsOf && !IsSame(found.MetaRange, known.MetaRange)));
+        IsFormed(found.MetaRange)
+        && (!IsFormed(known.MetaRange) || (found.AsOf > known.AsOf && !IsSame(found.MetaRange, known.MetaRange)));
 
-    private static bool IsSame(RangeDescriptor left, RangeDescriptor right) => left.Generation == right.Generation && left.Replicas.AsSpan().SequenceEqual(right.Replicas);
+    private static bool IsSame(RangeDescriptor left, RangeDescriptor right) =>
+        left.Generation == right.Generation && left.Replicas.AsSpan().SequenceEqual(right.Replicas);
 
     public static MetaPlace? Load(IWalFileSystem files, string directory)
     {
@@ -47,7 +52,10 @@ internal static class MetaRangeFile
         {
             var bytes = DurableFile.ReadAll(files, path);
             using var json = JsonDocument.Parse(bytes);
-            if (json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("metaRange", out _))
+            if (
+                json.RootElement.ValueKind == JsonValueKind.Object
+                && json.RootElement.TryGetProperty("metaRange", out _)
+            )
                 return json.Deserialize(MetaPlaceJson.Default.MetaPlace);
             return json.Deserialize(MetaPlaceJson.Default.RangeDescriptor) is { } metaRange
                 ? new MetaPlace(metaRange, AsOf: 0) // earlier versions wrote no version
@@ -60,12 +68,21 @@ internal static class MetaRangeFile
     }
 
     public static void Save(IWalFileSystem files, string directory, MetaPlace place) =>
-        DurableFile.Replace(files, Path.Combine(directory, FileName), JsonSerializer.SerializeToUtf8Bytes(place, MetaPlaceJson.Default.MetaPlace));
+        DurableFile.Replace(
+            files,
+            Path.Combine(directory, FileName),
+            JsonSerializer.SerializeToUtf8Bytes(place, MetaPlaceJson.Default.MetaPlace)
+        );
 }
 
 /// <remarks>Metadata only: the generated fast path writes a null byte array as an empty string.</remarks>
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-    IgnoreReadOnlyProperties = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    IgnoreReadOnlyProperties = true,
+    RespectRequiredConstructorParameters = true
+)]
 [JsonSerializable(typeof(MetaPlace))]
 [JsonSerializable(typeof(RangeDescriptor))]
 internal sealed partial class MetaPlaceJson : JsonSerializerContext;

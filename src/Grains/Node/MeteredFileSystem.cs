@@ -3,12 +3,21 @@ using GrainDb.Engine.Wal;
 
 namespace GrainDb.Grains.Node;
 
-/// <summary>Measures how long the disk takes to make data durable, and reports the threads that wait for it to <see cref="DiskThreads"/>.</summary>
+/// <summary>
+/// Measures how long the disk takes to make data durable, and reports the threads that wait for it to
+/// <see cref="DiskThreads"/>.
+/// </summary>
 internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time) : IWalFileSystem
 {
     private static readonly Histogram<double> FsyncDuration = ProcessMeter.Meter.CreateHistogram<double>(
-        "graindb.wal.fsync.duration", "s", "Duration of one fsync or fdatasync.",
-        advice: new() { HistogramBucketBoundaries = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1] });
+        "graindb.wal.fsync.duration",
+        "s",
+        "Duration of one fsync or fdatasync.",
+        advice: new()
+        {
+            HistogramBucketBoundaries = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1],
+        }
+    );
 
     public bool DirectoryExists(string path) => inner.DirectoryExists(path);
 

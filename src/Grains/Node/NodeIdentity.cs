@@ -6,8 +6,9 @@ using GrainDb.Grains.Hosting;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// <c>node.json</c>: the identity of a data directory. It is written when the directory is first used, and replaced when the node joins a database. A new,
-/// empty directory gets a new incarnation, so other nodes notice the replacement.
+/// <c>node.json</c>: the identity of a data directory. It is written when the directory is first used, and replaced
+/// when the node joins a database. A new, empty directory gets a new incarnation, so other nodes notice the
+/// replacement.
 /// </summary>
 /// <param name="Node">The node's stable name.</param>
 /// <param name="Incarnation">A random id from the first use of the directory.</param>
@@ -16,15 +17,19 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
 {
     private const string FileName = "node.json";
 
-    /// <exception cref="NodeStartException">The directory belongs to another node, or a new node would get a name that no URL path can contain. Existing nodes
-    /// with such a name may keep it.</exception>
+    /// <exception cref="NodeStartException">
+    /// The directory belongs to another node, or a new node would get a name that no URL path can contain. Existing
+    /// nodes with such a name may keep it.
+    /// </exception>
     public static NodeIdentity LoadOrCreate(IWalFileSystem files, string directory, string node)
     {
         var path = Path.Combine(directory, FileName);
         if (!files.FileExists(path))
         {
             if (node is "." or "..") // clients and servers remove these from a path (RFC 3986, section 5.2.4)
-                throw new NodeStartException($"a node cannot be called '{node}', because no URL path can contain that name; choose another one");
+                throw new NodeStartException(
+                    $"a node cannot be called '{node}', because no URL path can contain that name; choose another one"
+                );
             var created = new NodeIdentity(node, Guid.NewGuid(), null);
             created.Save(files, directory);
             return created;
@@ -33,7 +38,10 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
         NodeIdentity? identity;
         try
         {
-            identity = JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), NodeIdentityJson.Default.NodeIdentity);
+            identity = JsonSerializer.Deserialize(
+                DurableFile.ReadAll(files, path),
+                NodeIdentityJson.Default.NodeIdentity
+            );
         }
         catch (JsonException exception)
         {
@@ -43,12 +51,18 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
         if (identity is null)
             throw new WalCorruptionException(path, 0, "the file contains null");
         if (identity.Node != node)
-            throw new NodeStartException($"the data directory {directory} belongs to node '{identity.Node}', not to '{node}'");
+            throw new NodeStartException(
+                $"the data directory {directory} belongs to node '{identity.Node}', not to '{node}'"
+            );
         return identity;
     }
 
     public void Save(IWalFileSystem files, string directory) =>
-        DurableFile.Replace(files, Path.Combine(directory, FileName), JsonSerializer.SerializeToUtf8Bytes(this, NodeIdentityJson.Default.NodeIdentity));
+        DurableFile.Replace(
+            files,
+            Path.Combine(directory, FileName),
+            JsonSerializer.SerializeToUtf8Bytes(this, NodeIdentityJson.Default.NodeIdentity)
+        );
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]

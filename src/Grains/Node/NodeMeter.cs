@@ -4,14 +4,15 @@ using GrainDb.Grains.Hosting;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Metrics that belong to one node. They exist from its start to its stop, because several nodes can share a process, and a stopped one must not be observed.
-/// Metrics of the whole process use <see cref="ProcessMeter"/>.
+/// Metrics that belong to one node. They exist from its start to its stop, because several nodes can share a process,
+/// and a stopped one must not be observed. Metrics of the whole process use <see cref="ProcessMeter"/>.
 /// </summary>
 internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private Meter? _meter;
 
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(GetType().Name, NodeStage.Work, StartAsync, StopAsync);
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(GetType().Name, NodeStage.Work, StartAsync, StopAsync);
 
     public void Dispose() => _meter?.Dispose();
 

@@ -5,27 +5,34 @@ namespace GrainDb.Grains.Hosting;
 /// <summary>The settings of a node. The host fills them from the command line and the configuration.</summary>
 public sealed class NodeOptions
 {
-    /// <summary>Stable name: 1 to 64 of <c>a-z A-Z 0-9 - _ .</c>; a new node cannot be called <c>.</c> or <c>..</c>.</summary>
+    /// <summary>
+    /// Stable name: 1 to 64 of <c>a-z A-Z 0-9 - _ .</c>; a new node cannot be called <c>.</c> or <c>..</c>.
+    /// </summary>
     public required string Name { get; set; }
 
     /// <summary>Region of the node.</summary>
     public string Region { get; set; } = "local";
 
-    /// <summary>Whether the node only votes for the meta range, as the third place beside two regions. It holds no keys of clients.</summary>
+    /// <summary>
+    /// Whether the node only votes for the meta range, as the third place beside two regions. It holds no keys of
+    /// clients.
+    /// </summary>
     public bool IsWitness { get; set; }
 
     /// <summary>Relative capacity: above 0, at most 1000.</summary>
     public double Weight { get; set; } = 1;
 
-    /// <summary>The node's own directory, <c>DATA/NODE</c>. The node creates it if it is missing, and locks it while running.</summary>
+    /// <summary>
+    /// The node's own directory, <c>DATA/NODE</c>. The node creates it if it is missing, and locks it while running.
+    /// </summary>
     public required string DataDirectory { get; set; }
 
     /// <summary>The most bootstrap nodes. Each holds a replica of the meta range.</summary>
     public const int MaxBootstrapNodes = Interfaces.Keyspaces.KeyspaceLimits.MaxReplicationFactor;
 
     /// <summary>
-    /// The nodes that hold the first meta range. Their number is odd and at most <see cref="MaxBootstrapNodes"/>, and all nodes have the same list in the same
-    /// order. The first one creates the database.
+    /// The nodes that hold the first meta range. Their number is odd and at most <see cref="MaxBootstrapNodes"/>, and
+    /// all nodes have the same list in the same order. The first one creates the database.
     /// </summary>
     public required IReadOnlyList<string> BootstrapNodes { get; set; }
 
@@ -36,17 +43,26 @@ public sealed class NodeOptions
     public SagaHttpOptions SagaHttp { get; set; } = SagaHttpOptions.None;
 
     /// <summary>
-    /// How long an ended saga is kept, with its log and its effect records. It must be several times the longest timeout of a step, and the same on every node.
+    /// How long an ended saga is kept, with its log and its effect records. It must be several times the longest
+    /// timeout of a step, and the same on every node.
     /// </summary>
     public TimeSpan SagaRetention { get; set; } = TimeSpan.FromDays(7);
 
-    /// <summary>How long a node may be down before its replicas are made anew on others. The same on every node.</summary>
+    /// <summary>
+    /// How long a node may be down before its replicas are made anew on others. The same on every node.
+    /// </summary>
     public TimeSpan DeadNodeTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long the nodes must stay the same before ranges are spread over them: several that join at once are one change.</summary>
+    /// <summary>
+    /// How long the nodes must stay the same before ranges are spread over them: several that join at once are one
+    /// change.
+    /// </summary>
     public TimeSpan BalanceAfter { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>The directory in which this node writes and reads backups; null if it does neither. Requests reach no file outside it.</summary>
+    /// <summary>
+    /// The directory in which this node writes and reads backups; null if it does neither. Requests reach no file
+    /// outside it.
+    /// </summary>
     public string? BackupDirectory { get; set; }
 
     /// <summary>The most bytes a second that a backup or restore on this node moves.</summary>

@@ -5,7 +5,9 @@ namespace GrainDb.Grains.Node;
 /// <summary>Registers the parts of a node that start and stop with it.</summary>
 internal static class NodeParts
 {
-    /// <summary>Registers a singleton that starts and stops with the node, at its stage (<see cref="NodeStage"/>).</summary>
+    /// <summary>
+    /// Registers a singleton that starts and stops with the node, at its stage (<see cref="NodeStage"/>).
+    /// </summary>
     public static void AddPart<T>(this IServiceCollection services)
         where T : class, ILifecycleParticipant<ISiloLifecycle>
     {

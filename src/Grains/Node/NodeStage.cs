@@ -1,8 +1,9 @@
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// The order in which the parts of a node start. They stop in the opposite order. Parts of the same stage start together, so none may need another one. Orleans
-/// starts its own parts between these stages; there the host also takes the node's name in the membership table.
+/// The order in which the parts of a node start. They stop in the opposite order. Parts of the same stage start
+/// together, so none may need another one. Orleans starts its own parts between these stages; there the host also takes
+/// the node's name in the membership table.
 /// </summary>
 internal static class NodeStage
 {
@@ -18,6 +19,9 @@ internal static class NodeStage
     /// <summary>The node joins the database, and its background loops begin. They call grains.</summary>
     public const int Work = ServiceLifecycleStage.Active;
 
-    /// <summary>Nothing starts here. When the node stops, this stage is first and hands over its ranges, while the node still gets and answers calls.</summary>
+    /// <summary>
+    /// Nothing starts here. When the node stops, this stage is first and hands over its ranges, while the node still
+    /// gets and answers calls.
+    /// </summary>
     public const int Drain = ServiceLifecycleStage.Active + 1;
 }

@@ -6,16 +6,28 @@ namespace GrainDb.Grains.Node;
 /// <summary>Log messages of the node's storage, with event ids 1000–1099.</summary>
 internal static partial class NodeStorageLog
 {
-    [LoggerMessage(1000, LogLevel.Information, "data directory {Directory} of node {Node}, incarnation {Incarnation}, {Replicas} replicas")]
+    [LoggerMessage(
+        1000,
+        LogLevel.Information,
+        "data directory {Directory} of node {Node}, incarnation {Incarnation}, {Replicas} replicas"
+    )]
     public static partial void Opened(ILogger logger, string directory, string node, Guid incarnation, int replicas);
 
-    [LoggerMessage(1002, LogLevel.Warning, "range {Range}: removed {Bytes} bytes of an unfinished batch from the end of the log")]
+    [LoggerMessage(
+        1002,
+        LogLevel.Warning,
+        "range {Range}: removed {Bytes} bytes of an unfinished batch from the end of the log"
+    )]
     public static partial void TornTail(ILogger logger, RangeId range, long bytes);
 
     [LoggerMessage(1004, LogLevel.Information, "removed the replica of range {Range}")]
     public static partial void Removed(ILogger logger, RangeId range);
 
-    [LoggerMessage(1005, LogLevel.Warning, "range {Range}: put the damaged log aside; the other replicas will restore it")]
+    [LoggerMessage(
+        1005,
+        LogLevel.Warning,
+        "range {Range}: put the damaged log aside; the other replicas will restore it"
+    )]
     public static partial void Rebuilding(ILogger logger, RangeId range);
 
     [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the meta range; trying again later")]

@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// The node's data directory with its lock, identity, manifest and replicas. It opens before the silo joins the cluster, and closes after all grains have
-/// ended. If the directory cannot be used, the node does not start.
+/// The node's data directory with its lock, identity, manifest and replicas. It opens before the silo joins the
+/// cluster, and closes after all grains have ended. If the directory cannot be used, the node does not start.
 /// </summary>
 internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -33,7 +33,8 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         StorageOptions options,
         IWalFileSystem files,
         HybridLogicalClock clock,
-        ILogger<NodeStorage> logger)
+        ILogger<NodeStorage> logger
+    )
     {
         _node = node;
         _options = options;
@@ -58,7 +59,8 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>The last known location of the meta range, with its version.</summary>
     public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(MetaRangeFile.Unformed(_node.BootstrapNodes), AsOf: 0);
 
-    private ReplicaManifest Manifest => _manifest ?? throw new InvalidOperationException("the data directory is not open");
+    private ReplicaManifest Manifest =>
+        _manifest ?? throw new InvalidOperationException("the data directory is not open");
 
     public void Participate(ISiloLifecycle observer) =>
         observer.Subscribe(nameof(NodeStorage), NodeStage.Storage, StartAsync, StopAsync);
@@ -72,11 +74,14 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     }
 
     /// <summary>
-    /// Stores the location of the meta range if it is newer than the known one. Versions of different databases cannot be compared. So a node that belongs to a
-    /// database ignores locations from elsewhere. If the write fails, the node keeps the old location until it hears the new one again.
+    /// Stores the location of the meta range if it is newer than the known one. Versions of different databases cannot
+    /// be compared. So a node that belongs to a database ignores locations from elsewhere. If the write fails, the node
+    /// keeps the old location until it hears the new one again.
     /// </summary>
     /// <param name="metaRange">The meta range's descriptor.</param>
-    /// <param name="asOf">Version of the meta range in which the descriptor was found; zero if it came from elsewhere.</param>
+    /// <param name="asOf">
+    /// Version of the meta range in which the descriptor was found; zero if it came from elsewhere.
+    /// </param>
     /// <param name="database">The database of the node that sent it; null if it has none.</param>
     public void RememberMetaRange(RangeDescriptor metaRange, Timestamp asOf, Guid? database)
     {
@@ -105,7 +110,9 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         {
             return Failure.NotApplied(
                 ErrorCode.Unavailable,
-                $"the data directory of node {_node.Name} was replaced: its incarnation is {Identity.Incarnation}, not {creation.Incarnation}");
+                $"the data directory of node {_node.Name} was replaced: "
+                    + $"its incarnation is {Identity.Incarnation}, not {creation.Incarnation}"
+            );
         }
 
         lock (_manifestLock)
@@ -147,7 +154,11 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             if (Manifest.Find(RangeId.Meta) is not { IsOpened: false } entry)
                 return new(null, $"node {_node.Name} has no unused replica of the meta range");
             if (Manifest.MetaOfferedTo is { } other && other != formingReplica)
-                return new(null, $"node {_node.Name} has already committed its replica of the meta range to {other}; it refuses {formingReplica}");
+                return new(
+                    null,
+                    $"node {_node.Name} has already committed its replica of the meta range to {other}; "
+                        + $"it refuses {formingReplica}"
+                );
             Manifest.OfferMeta(formingReplica);
             return new(entry.Id, null);
         }
@@ -160,7 +171,9 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             Manifest.SetInitial(RangeId.Meta, formingReplica, initial);
     }
 
-    /// <summary>Durably retires a replica id, before any of the replica's files are deleted. The id can never be created again.</summary>
+    /// <summary>
+    /// Durably retires a replica id, before any of the replica's files are deleted. The id can never be created again.
+    /// </summary>
     /// <returns>Whether the node has this replica. The caller must then delete its files.</returns>
     public bool RetireReplica(RangeId range, Guid replica)
     {
@@ -199,42 +212,72 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         }
     }
 
-    /// <summary>Opens a replica without loading its state. The manifest marks it as opened after its log exists, and before the first record.</summary>
+    /// <summary>
+    /// Opens a replica without loading its state. The manifest marks it as opened after its log exists, and before the
+    /// first record.
+    /// </summary>
     /// <exception cref="WalCorruptionException">A file is damaged or missing.</exception>
     /// <exception cref="IOException">The files cannot be opened now.</exception>
     public RangeReplica OpenReplica(RangeId range) =>
-        Open(range, isEventual: false, entry => RangeReplica.OpenUnloaded(OptionsOf(range, entry), Files, Clock), replica => replica.Recovery);
-
-    /// <summary>Opens a replica of an eventual partition with its state. The manifest marks it as opened before other nodes learn of it.</summary>
-    /// <exception cref="WalCorruptionException">A file is damaged or missing, so another replica must replace this one.</exception>
-    /// <exception cref="IOException">The files cannot be opened now.</exception>
-    public EventualReplica OpenEventualReplica(RangeId range, Action<Action> schedule) =>
-        Open(range, isEventual: true, entry => EventualReplica.Open(EventualOptionsOf(range, entry), Files, Clock, schedule), replica => replica.Recovery);
+        Open(
+            range,
+            isEventual: false,
+            entry => RangeReplica.OpenUnloaded(OptionsOf(range, entry), Files, Clock),
+            replica => replica.Recovery
+        );
 
     /// <summary>
-    /// Puts a damaged log aside, so that the other replicas can restore this one. Until then it does not vote. The old files stay until a leader has returned
-    /// its vote, which takes a quorum without this replica.
+    /// Opens a replica of an eventual partition with its state. The manifest marks it as opened before other nodes
+    /// learn of it.
     /// </summary>
-    /// <returns>False if the replica's promised epoch is lost too. Then it may never vote again under this id.</returns>
+    /// <exception cref="WalCorruptionException">
+    /// A file is damaged or missing, so another replica must replace this one.
+    /// </exception>
+    /// <exception cref="IOException">The files cannot be opened now.</exception>
+    public EventualReplica OpenEventualReplica(RangeId range, Action<Action> schedule) =>
+        Open(
+            range,
+            isEventual: true,
+            entry => EventualReplica.Open(EventualOptionsOf(range, entry), Files, Clock, schedule),
+            replica => replica.Recovery
+        );
+
+    /// <summary>
+    /// Puts a damaged log aside, so that the other replicas can restore this one. Until then it does not vote. The old
+    /// files stay until a leader has returned its vote, which takes a quorum without this replica.
+    /// </summary>
+    /// <returns>
+    /// False if the replica's promised epoch is lost too. Then it may never vote again under this id.
+    /// </returns>
     public bool TryDiscardDamaged(RangeId range)
     {
         var directory = DirectoryOf(range);
-        if (FindReplica(range) is not { } entry || !HasFiles(directory) || !ReplicaFiles.TryDiscardDamaged(OptionsOf(range, entry), Files))
+        if (
+            FindReplica(range) is not { } entry
+            || !HasFiles(directory)
+            || !ReplicaFiles.TryDiscardDamaged(OptionsOf(range, entry), Files)
+        )
             return false;
         NodeStorageLog.Rebuilding(_logger, range);
         return true;
     }
 
-    /// <summary>The epoch that a replica of a strong range has promised; zero if there is none or it is unreadable.</summary>
+    /// <summary>
+    /// The epoch that a replica of a strong range has promised; zero if there is none or it is unreadable.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public Epoch FindPromisedEpoch(RangeId range) => FindReplica(range) is { IsEventual: false, IsOpened: true } entry && HasFiles(DirectoryOf(range))
-        ? ReplicaFiles.ReadPromisedEpoch(OptionsOf(range, entry), Files)
-        : Epoch.Zero;
+    public Epoch FindPromisedEpoch(RangeId range) =>
+        FindReplica(range) is { IsEventual: false, IsOpened: true } entry && HasFiles(DirectoryOf(range))
+            ? ReplicaFiles.ReadPromisedEpoch(OptionsOf(range, entry), Files)
+            : Epoch.Zero;
 
     private Task StartAsync(CancellationToken cancellationToken)
     {
         if (_node.BootstrapNodes.Count is var count && (count % 2 == 0 || count > NodeOptions.MaxBootstrapNodes))
-            throw new NodeStartException($"node {_node.Name}: {count} bootstrap nodes: must be an odd number, at most {NodeOptions.MaxBootstrapNodes}");
+            throw new NodeStartException(
+                $"node {_node.Name}: {count} bootstrap nodes: "
+                    + $"must be an odd number, at most {NodeOptions.MaxBootstrapNodes}"
+            );
         try
         {
             _lock = DirectoryLock.Acquire(Files, _node.DataDirectory);
@@ -276,8 +319,17 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>Each bootstrap node creates its replica of the meta range itself; see <c>MetaFormation</c>.</summary>
     private void CreateMetaReplica()
     {
-        if (Identity.DatabaseId is null && _node.BootstrapNodes.Contains(_node.Name) && !Manifest.KnownRanges().Contains(RangeId.Meta))
-            CreateReplicas(new ReplicaCreation(Identity.Incarnation, [new PlannedReplica(RangeId.Meta, Guid.NewGuid(), RangeConfiguration.Unknown)]));
+        if (
+            Identity.DatabaseId is null
+            && _node.BootstrapNodes.Contains(_node.Name)
+            && !Manifest.KnownRanges().Contains(RangeId.Meta)
+        )
+            CreateReplicas(
+                new ReplicaCreation(
+                    Identity.Incarnation,
+                    [new PlannedReplica(RangeId.Meta, Guid.NewGuid(), RangeConfiguration.Unknown)]
+                )
+            );
     }
 
     /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
@@ -290,15 +342,26 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         Files.SyncDirectory(_rangesDirectory);
     }
 
-    private T Open<T>(RangeId range, bool isEventual, Func<ReplicaManifest.Entry, T> open, Func<T, WalRecovery> recoveryOf)
+    private T Open<T>(
+        RangeId range,
+        bool isEventual,
+        Func<ReplicaManifest.Entry, T> open,
+        Func<T, WalRecovery> recoveryOf
+    )
         where T : IDisposable
     {
         var directory = DirectoryOf(range);
         var entry = FindReplica(range) ?? throw new IOException($"this node has no replica of range {range}");
         if (entry.IsEventual != isEventual)
-            throw new InvalidOperationException($"the replica of range {range} is {(entry.IsEventual ? "eventual" : "strong")}");
+            throw new InvalidOperationException(
+                $"the replica of range {range} is {(entry.IsEventual ? "eventual" : "strong")}"
+            );
         if (entry.IsOpened && !HasFiles(directory))
-            throw new WalCorruptionException(directory, 0, "the manifest lists this replica, but its files are missing");
+            throw new WalCorruptionException(
+                directory,
+                0,
+                "the manifest lists this replica, but its files are missing"
+            );
         if (!entry.IsOpened)
             MakeEmpty(directory);
         var replica = open(entry);
@@ -318,20 +381,29 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         return replica;
     }
 
-    /// <summary>The first replicas of a partition know that it is empty. A later one must first copy the data of the others.</summary>
-    private EventualReplicaOptions EventualOptionsOf(RangeId range, ReplicaManifest.Entry entry) => new(
-        range,
-        entry.Id,
-        DirectoryOf(range),
-        entry.Conflict!.Value,
-        entry.Initial == RangeConfiguration.Unknown ? ReplicaStanding.Later : ReplicaStanding.First,
-        _options.Wal,
-        _options.GroupCommit);
+    /// <summary>
+    /// The first replicas of a partition know that it is empty. A later one must first copy the data of the others.
+    /// </summary>
+    private EventualReplicaOptions EventualOptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
+        new(
+            range,
+            entry.Id,
+            DirectoryOf(range),
+            entry.Conflict!.Value,
+            entry.Initial == RangeConfiguration.Unknown ? ReplicaStanding.Later : ReplicaStanding.First,
+            _options.Wal,
+            _options.GroupCommit
+        );
 
     private RangeReplicaOptions OptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
-        new(range, entry.Id, DirectoryOf(range), _options.Wal, _options.GroupCommit, entry.Initial) { IsUnfilled = entry.IsUnfilled };
+        new(range, entry.Id, DirectoryOf(range), _options.Wal, _options.GroupCommit, entry.Initial)
+        {
+            IsUnfilled = entry.IsUnfilled,
+        };
 
-    /// <summary>About how many bytes a new replica needs of one that is not in memory; zero if its files have just been deleted.</summary>
+    /// <summary>
+    /// About how many bytes a new replica needs of one that is not in memory; zero if its files have just been deleted.
+    /// </summary>
     public long EstimateBytes(RangeId range)
     {
         try
@@ -346,7 +418,9 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 
     private bool HasFiles(string directory) => Files.DirectoryExists(directory) && Files.ListFiles(directory).Count > 0;
 
-    /// <summary>Removes leftovers of a crash before the replica was marked as opened. No other node has seen them.</summary>
+    /// <summary>
+    /// Removes leftovers of a crash before the replica was marked as opened. No other node has seen them.
+    /// </summary>
     private void MakeEmpty(string directory)
     {
         if (Files.DirectoryExists(directory))

@@ -4,18 +4,20 @@ using System.Security.Cryptography.X509Certificates;
 namespace GrainDb.Grains.Hosting;
 
 /// <summary>
-/// TLS options for connections to external servers. Servers must send their whole certificate chain except the root, as RFC 8446 section 4.4.2 requires.
-/// Otherwise the runtime would download missing certificates on the thread that does the handshake. This can be a thread that serves sockets (Silo's
-/// <c>SocketThreads</c>), perhaps even the one that the download needs.
+/// TLS options for connections to external servers. Servers must send their whole certificate chain except the root, as
+/// RFC 8446 section 4.4.2 requires. Otherwise the runtime would download missing certificates on the thread that does
+/// the handshake. This can be a thread that serves sockets (Silo's <c>SocketThreads</c>), perhaps even the one that the
+/// download needs.
 /// </summary>
 public static class OutgoingTls
 {
-    public static SslClientAuthenticationOptions Options => new()
-    {
-        CertificateChainPolicy = new X509ChainPolicy
+    public static SslClientAuthenticationOptions Options =>
+        new()
         {
-            DisableCertificateDownloads = true,
-            RevocationMode = X509RevocationMode.NoCheck,
-        },
-    };
+            CertificateChainPolicy = new X509ChainPolicy
+            {
+                DisableCertificateDownloads = true,
+                RevocationMode = X509RevocationMode.NoCheck,
+            },
+        };
 }

@@ -11,12 +11,13 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// <c>manifest.json</c>: the replicas that this node has, and the ids of those that it had. A replica is listed before its directory is created. It is marked
-/// as opened once its log exists, before its first record and first promise. So a marked replica without files was lost, and must not be replaced by an empty
-/// one. An unmarked replica has never told other nodes anything.
+/// <c>manifest.json</c>: the replicas that this node has, and the ids of those that it had. A replica is listed before
+/// its directory is created. It is marked as opened once its log exists, before its first record and first promise. So
+/// a marked replica without files was lost, and must not be replaced by an empty one. An unmarked replica has never
+/// told other nodes anything.
 /// <para>
-/// The id of a removed replica stays in the manifest while its range exists. It is written before the files are deleted. So after a crash no half-deleted
-/// replica is used, and the id cannot be created again.
+/// The id of a removed replica stays in the manifest while its range exists. It is written before the files are
+/// deleted. So after a crash no half-deleted replica is used, and the id cannot be created again.
 /// </para>
 /// Not thread-safe.
 /// </summary>
@@ -59,12 +60,15 @@ internal sealed class ReplicaManifest
     /// <param name="Format">Version of the format.</param>
     /// <param name="Replicas">The replicas, by range.</param>
     /// <param name="Removed">The ids of removed replicas, by range. They can never be created again.</param>
-    /// <param name="MetaOfferedTo">The replica to which this node has committed its own for forming the meta range. It never changes.</param>
+    /// <param name="MetaOfferedTo">
+    /// The replica to which this node has committed its own for forming the meta range. It never changes.
+    /// </param>
     internal sealed record Content(
         int Format,
         ImmutableSortedDictionary<long, Entry> Replicas,
         ImmutableSortedDictionary<long, ImmutableArray<Guid>> Removed,
-        Guid? MetaOfferedTo);
+        Guid? MetaOfferedTo
+    );
 
     public IReadOnlyDictionary<long, Entry> Replicas => _content.Replicas;
 
@@ -73,23 +77,38 @@ internal sealed class ReplicaManifest
 
     /// <summary>Replicas whose removal was interrupted by a crash.</summary>
     public IReadOnlyList<(RangeId Range, Guid Replica)> PartlyRemoved =>
-    [
-        .. _content.Replicas
-            .Where(replica => IsRemoved(new RangeId(replica.Key), replica.Value.Id))
-            .Select(replica => (new RangeId(replica.Key), replica.Value.Id)),
-    ];
+        [
+            .. _content
+                .Replicas.Where(replica => IsRemoved(new RangeId(replica.Key), replica.Value.Id))
+                .Select(replica => (new RangeId(replica.Key), replica.Value.Id)),
+        ];
 
     public static ReplicaManifest Load(IWalFileSystem files, string directory)
     {
         var path = Path.Combine(directory, FileName);
         if (!files.FileExists(path))
-            return new(files, path, new Content(
-                Format, ImmutableSortedDictionary<long, Entry>.Empty, ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty, null));
+            return new(
+                files,
+                path,
+                new Content(
+                    Format,
+                    ImmutableSortedDictionary<long, Entry>.Empty,
+                    ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty,
+                    null
+                )
+            );
         try
         {
-            var content = JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), ReplicaManifestJson.Default.Content);
+            var content = JsonSerializer.Deserialize(
+                DurableFile.ReadAll(files, path),
+                ReplicaManifestJson.Default.Content
+            );
             if (content is not { Format: >= OldestFormat and <= Format })
-                throw new WalCorruptionException(path, 0, $"unknown format {content?.Format}; this version reads formats {OldestFormat} to {Format}");
+                throw new WalCorruptionException(
+                    path,
+                    0,
+                    $"unknown format {content?.Format}; this version reads formats {OldestFormat} to {Format}"
+                );
             return new(files, path, content with { Format = Format });
         }
         catch (JsonException exception)
@@ -104,7 +123,8 @@ internal sealed class ReplicaManifest
         _content.Removed.TryGetValue(range.Value, out var removed) && removed.Contains(replica);
 
     /// <summary>
-    /// Lists new replicas, all or none. Those that are already listed stay. A replica that was never opened is replaced, because no other node knows it.
+    /// Lists new replicas, all or none. Those that are already listed stay. A replica that was never opened is
+    /// replaced, because no other node knows it.
     /// </summary>
     /// <returns>Null if all are listed, otherwise the reason why none is.</returns>
     public Failure? Add(IReadOnlyList<PlannedReplica> planned)
@@ -116,14 +136,24 @@ internal sealed class ReplicaManifest
             var (range, id, initial) = plan;
             var existing = replicas.GetValueOrDefault(range.Value);
             if (IsRemoved(range, id))
-                return Failure.NotApplied(ErrorCode.RangeMoved, $"replica {id} of range {range} was removed from this node and cannot be created again");
+                return Failure.NotApplied(
+                    ErrorCode.RangeMoved,
+                    $"replica {id} of range {range} was removed from this node and cannot be created again"
+                );
             if (existing is { IsOpened: true } && existing.Id != id)
-                return Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} has replica {existing.Id} on this node; remove it before creating replica {id}");
+                return Failure.NotApplied(
+                    ErrorCode.RangeMoved,
+                    $"range {range} has replica {existing.Id} on this node; remove it before creating replica {id}"
+                );
             if (existing?.Id == id)
                 continue;
             if (existing is not null)
                 removed = WithRemoved(removed, range, existing.Id);
-            replicas[range.Value] = new Entry(id, IsOpened: false, initial) { Conflict = plan.Conflict, IsUnfilled = plan.IsUnfilled };
+            replicas[range.Value] = new Entry(id, IsOpened: false, initial)
+            {
+                Conflict = plan.Conflict,
+                IsUnfilled = plan.IsUnfilled,
+            };
         }
 
         Write(_content with { Replicas = replicas.ToImmutable(), Removed = removed });
@@ -142,8 +172,14 @@ internal sealed class ReplicaManifest
     /// <summary>Sets the first configuration of a replica that was never opened.</summary>
     public void SetInitial(RangeId range, Guid replica, RangeConfiguration initial)
     {
-        if (Find(range) is not { IsOpened: false } entry || entry.Id != replica || entry.Initial != RangeConfiguration.Unknown)
-            throw new InvalidOperationException($"replica {replica} of range {range} already has a configuration or was opened");
+        if (
+            Find(range) is not { IsOpened: false } entry
+            || entry.Id != replica
+            || entry.Initial != RangeConfiguration.Unknown
+        )
+            throw new InvalidOperationException(
+                $"replica {replica} of range {range} already has a configuration or was opened"
+            );
         Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { Initial = initial }) });
     }
 
@@ -170,27 +206,44 @@ internal sealed class ReplicaManifest
 
     /// <summary>Removes everything about a deleted range. Range ids are never reused.</summary>
     public void Forget(RangeId range) =>
-        Write(_content with { Replicas = _content.Replicas.Remove(range.Value), Removed = _content.Removed.Remove(range.Value) });
+        Write(
+            _content with
+            {
+                Replicas = _content.Replicas.Remove(range.Value),
+                Removed = _content.Removed.Remove(range.Value),
+            }
+        );
 
     /// <summary>The ranges of which this node has or had a replica.</summary>
-    public IReadOnlyList<RangeId> KnownRanges() => [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
+    public IReadOnlyList<RangeId> KnownRanges() =>
+        [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
 
     private static ImmutableSortedDictionary<long, ImmutableArray<Guid>> WithRemoved(
         ImmutableSortedDictionary<long, ImmutableArray<Guid>> removed,
         RangeId range,
-        Guid replica) =>
-        removed.SetItem(range.Value, removed.TryGetValue(range.Value, out var known) ? known.Add(replica) : [replica]);
+        Guid replica
+    ) => removed.SetItem(range.Value, removed.TryGetValue(range.Value, out var known) ? known.Add(replica) : [replica]);
 
-    /// <summary>Writes the file before the memory changes, so that the node never acts on something that a crash could undo.</summary>
+    /// <summary>
+    /// Writes the file before the memory changes, so that the node never acts on something that a crash could undo.
+    /// </summary>
     private void Write(Content changed)
     {
         if (changed == _content)
             return;
-        DurableFile.Replace(_files, _path, JsonSerializer.SerializeToUtf8Bytes(changed, ReplicaManifestJson.Default.Content));
+        DurableFile.Replace(
+            _files,
+            _path,
+            JsonSerializer.SerializeToUtf8Bytes(changed, ReplicaManifestJson.Default.Content)
+        );
         _content = changed;
     }
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, IgnoreReadOnlyProperties = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    IgnoreReadOnlyProperties = true,
+    RespectRequiredConstructorParameters = true
+)]
 [JsonSerializable(typeof(ReplicaManifest.Content))]
 internal sealed partial class ReplicaManifestJson : JsonSerializerContext;

@@ -1,8 +1,8 @@
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// A periodic timer whose ticks fall on multiples of its period, for all timers of the process. So the loops of all its nodes wake the processor together.
-/// An idle node costs mostly wakeups. One caller waits at a time.
+/// A periodic timer whose ticks fall on multiples of its period, for all timers of the process. So the loops of all its
+/// nodes wake the processor together. An idle node costs mostly wakeups. One caller waits at a time.
 /// </summary>
 internal sealed class SharedTimer : IDisposable
 {

@@ -23,8 +23,8 @@ public sealed class StorageOptions
     public TimeSpan ShortestCollectionInterval { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The rate of due checkpoints for all replicas together. It rises with the rate of logging (<see cref="CheckpointRate"/>). Checkpoints that a caller waits
-    /// for are written at full speed.
+    /// The rate of due checkpoints for all replicas together. It rises with the rate of logging
+    /// (<see cref="CheckpointRate"/>). Checkpoints that a caller waits for are written at full speed.
     /// </summary>
     public long CheckpointBytesPerSecond { get; set; } = DefaultCheckpointBytesPerSecond;
 

@@ -14,7 +14,9 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Grains.Nodes;
 
-/// <summary>Shows the ring, the nodes and the ranges: rows of the meta range joined with the reports of live nodes.</summary>
+/// <summary>
+/// Shows the ring, the nodes and the ranges: rows of the meta range joined with the reports of live nodes.
+/// </summary>
 internal sealed class ClusterView(
     NodeOptions node,
     MetaRequests meta,
@@ -26,7 +28,8 @@ internal sealed class ClusterView(
     RangeSizes sizes,
     IGrainFactory grains,
     ILocalSiloDetails silo,
-    TimeProvider time) : IClusterView
+    TimeProvider time
+) : IClusterView
 {
     /// <summary>A node that does not report within this time is shown as unreachable.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
@@ -35,9 +38,17 @@ internal sealed class ClusterView(
     private static readonly TimeSpan ElectionRound = TimeSpan.FromMilliseconds(100);
 
     public async Task<RingView> GetRingAsync(CancellationToken cancellationToken) =>
-        RingPlanner.View(await meta.RefreshUnlessCutOffAsync(cancellationToken), await sizes.AskAsync(cancellationToken));
+        RingPlanner.View(
+            await meta.RefreshUnlessCutOffAsync(cancellationToken),
+            await sizes.AskAsync(cancellationToken)
+        );
 
-    public async Task<KeyLocationView> LocateAsync(string keyspace, ReadOnlyMemory<byte> key, int replicas, CancellationToken cancellationToken)
+    public async Task<KeyLocationView> LocateAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        int replicas,
+        CancellationToken cancellationToken
+    )
     {
         var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         if (snapshot.FindActive(keyspace) is not { } map)
@@ -48,17 +59,33 @@ internal sealed class ClusterView(
         // In hash keyspaces every key has its own position on the ring. Otherwise a key has the position of its range.
         var place = map.Keyspace.Partitioning == KeyspacePartitioning.Hash ? routingKey.ToArray() : range.Start;
         var token = RingRange.TokenOf(keyspace, map.Keyspace.Partitioning, place);
-        var walk = snapshot.Rings.GetValueOrDefault(snapshot.RegionOf(range.Replicas[0].Node) ?? node.Region)?.GetNodes(token, replicas) ?? [];
+        var walk = snapshot
+            .Rings.GetValueOrDefault(snapshot.RegionOf(range.Replicas[0].Node) ?? node.Region)
+            ?.GetNodes(token, replicas)
+            ?? [];
         var family = map.Keyspace.Family;
-        var leader = family == KeyspaceFamily.Strong ? RangeStatusBuilder.Build(range, family, await CollectReportsAsync(range.Nodes, cancellationToken)).Leader : null;
+        var leader =
+            family == KeyspaceFamily.Strong
+                ? RangeStatusBuilder
+                    .Build(range, family, await CollectReportsAsync(range.Nodes, cancellationToken))
+                    .Leader
+                : null;
         return new KeyLocationView(keyspace, token.ToString("x16"), range.Id.Value, [.. range.Nodes], walk, leader);
     }
 
-    public async Task<RingDistributionView> GetDistributionAsync(int keys, int replicas, CancellationToken cancellationToken)
+    public async Task<RingDistributionView> GetDistributionAsync(
+        int keys,
+        int replicas,
+        CancellationToken cancellationToken
+    )
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        var ring = snapshot.Rings.GetValueOrDefault(node.Region) ?? throw Failed(ErrorCode.Unavailable, $"region {node.Region} has no active nodes");
-        return ring.Distribution(Enumerable.Range(0, keys).Select(index => HashRing.Token($"sample/{index}")), replicas);
+        var ring = snapshot.Rings.GetValueOrDefault(node.Region)
+            ?? throw Failed(ErrorCode.Unavailable, $"region {node.Region} has no active nodes");
+        return ring.Distribution(
+            Enumerable.Range(0, keys).Select(index => HashRing.Token($"sample/{index}")),
+            replicas
+        );
     }
 
     public async Task<RingPlanView> PlanAsync(RingPlanRequest request, CancellationToken cancellationToken)
@@ -68,9 +95,17 @@ internal sealed class ClusterView(
             var sizeOf = await sizes.AskAsync(cancellationToken);
             var snapshot = await meta.RefreshAsync(cancellationToken);
             var (plan, placement) = RingPlanner.Plan(snapshot, request, sizeOf);
-            var kept = RingPlans.Keep(snapshot, new PlanRow(plan.Id, time.GetUtcNow(), request, placement.Fingerprint()));
+            var kept = RingPlans.Keep(
+                snapshot,
+                new PlanRow(plan.Id, time.GetUtcNow(), request, placement.Fingerprint())
+            );
             if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, kept, cancellationToken))
-                return plan with { ForecastSeconds = sizes.ForecastSeconds(plan.Moves.Select(move => move.To is null ? 0 : move.Bytes)) };
+                return plan with
+                {
+                    ForecastSeconds = sizes.ForecastSeconds(
+                        plan.Moves.Select(move => move.To is null ? 0 : move.Bytes)
+                    ),
+                };
         }
     }
 
@@ -80,42 +115,66 @@ internal sealed class ClusterView(
         var reports = await CollectReportsAsync(snapshot.Members.Select(row => row.Name), cancellationToken);
         return
         [
-            .. snapshot.Members.OrderBy(row => row.Name, StringComparer.Ordinal).Select(row =>
-            {
-                var address = live.Find(row.Name);
-                return new NodeView(
-                    row.Name,
-                    row.Region,
-                    row.Weight,
-                    row.State,
-                    address is not null,
-                    row.Incarnation.ToString(),
-                    row.Http,
-                    address?.ToParsableString(),
-                    snapshot.Ranges.Count(range => (range.On(row.Name) ?? range.ReaderOn(row.Name)) is not null),
-                    reports[row.Name]?.Replicas.Count(replica => replica.Role == ReplicaRole.Leader) ?? 0);
-            }),
+            .. snapshot
+                .Members.OrderBy(row => row.Name, StringComparer.Ordinal)
+                .Select(row =>
+                {
+                    var address = live.Find(row.Name);
+                    return new NodeView(
+                        row.Name,
+                        row.Region,
+                        row.Weight,
+                        row.State,
+                        address is not null,
+                        row.Incarnation.ToString(),
+                        row.Http,
+                        address?.ToParsableString(),
+                        snapshot.Ranges.Count(range => (range.On(row.Name) ?? range.ReaderOn(row.Name)) is not null),
+                        reports[row.Name]?.Replicas.Count(replica => replica.Role == ReplicaRole.Leader) ?? 0
+                    );
+                }),
         ];
     }
 
-    public async Task<IReadOnlyList<RangeStatus>> GetRangesAsync(string? keyspace, bool unhealthyOnly, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<RangeStatus>> GetRangesAsync(
+        string? keyspace,
+        bool unhealthyOnly,
+        CancellationToken cancellationToken
+    )
     {
         var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         if (keyspace is not null && snapshot.FindActive(keyspace) is null)
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
-        var ranges = snapshot.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace).OrderBy(range => range.Id.Value).ToList();
-        var reports = await CollectReportsAsync(ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(), cancellationToken);
+        var ranges = snapshot
+            .Ranges.Where(range => keyspace is null || range.Keyspace == keyspace)
+            .OrderBy(range => range.Id.Value)
+            .ToList();
+        var reports = await CollectReportsAsync(
+            ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(),
+            cancellationToken
+        );
         var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
-        var statuses = ranges.Select(range => RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports).WithAnchorRegions(snapshot) with { HasFewReplicas = few.Contains(range.Keyspace) });
+        var statuses = ranges.Select(range =>
+            RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports).WithAnchorRegions(snapshot) with
+            {
+                HasFewReplicas = few.Contains(range.Keyspace),
+            }
+        );
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
     }
 
     public async Task<RangeStatus> GetRangeAsync(RangeId range, CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
-        var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
-        var reports = await CollectReportsAsync(descriptor.AllReplicas.Select(replica => replica.Node).Distinct(), cancellationToken);
-        return RangeStatusBuilder.Build(descriptor, FamilyOf(snapshot, descriptor), reports).WithAnchorRegions(snapshot);
+        var descriptor = snapshot.FindRange(range)
+            ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
+        var reports = await CollectReportsAsync(
+            descriptor.AllReplicas.Select(replica => replica.Node).Distinct(),
+            cancellationToken
+        );
+        return RangeStatusBuilder
+            .Build(descriptor, FamilyOf(snapshot, descriptor), reports)
+            .WithAnchorRegions(snapshot);
     }
 
     public async Task TransferLeaderAsync(RangeId range, string target, CancellationToken cancellationToken)
@@ -123,49 +182,99 @@ internal sealed class ClusterView(
         while (true)
         {
             var snapshot = await meta.RefreshAsync(cancellationToken);
-            var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
+            var descriptor = snapshot.FindRange(range)
+                ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
             if (FamilyOf(snapshot, descriptor) == KeyspaceFamily.Eventual)
-                throw Failed(ErrorCode.UnsupportedForFamily, $"range {range} belongs to an eventual keyspace, which has no leaders");
+                throw Failed(
+                    ErrorCode.UnsupportedForFamily,
+                    $"range {range} belongs to an eventual keyspace, which has no leaders"
+                );
             if (descriptor.On(target) is not { } wanted)
-                throw Failed(ErrorCode.InvalidRequest, $"node '{target}' has no replica of range {range}; choose one of {string.Join(", ", descriptor.Nodes)}");
-            if (snapshot.FindKeyspace(descriptor.Keyspace)?.Keyspace.Regions is not null && snapshot.RuleOf(descriptor) is { } rule && snapshot.RegionOf(target) != rule.Home)
-                throw Failed(ErrorCode.InvalidRequest, $"range {range} is at home in region {rule.Home}, and node '{target}' is not there; change the home instead");
+                throw Failed(
+                    ErrorCode.InvalidRequest,
+                    $"node '{target}' has no replica of range {range}; "
+                        + $"choose one of {string.Join(", ", descriptor.Nodes)}"
+                );
+            if (
+                snapshot.FindKeyspace(descriptor.Keyspace)?.Keyspace.Regions is not null
+                && snapshot.RuleOf(descriptor) is { } rule
+                && snapshot.RegionOf(target) != rule.Home
+            )
+                throw Failed(
+                    ErrorCode.InvalidRequest,
+                    $"range {range} is at home in region {rule.Home}, and node '{target}' is not there; "
+                        + "change the home instead"
+                );
             if (live.Find(target) is null)
                 throw Failed(ErrorCode.Unavailable, $"node {target} is down");
 
-            // The first replica is the preferred leader, also after restarts. Routes stay valid, so the generation does not change.
+            // The first replica is the preferred leader, also after restarts. Routes stay valid, so the generation does
+            // not change.
             if (descriptor.Replicas[0] == wanted)
                 break;
-            var preferred = descriptor with { Replicas = [wanted, .. descriptor.Replicas.Where(replica => replica != wanted)] };
-            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.RangeKey(range), preferred)], cancellationToken))
+            var preferred = descriptor with
+            {
+                Replicas = [wanted, .. descriptor.Replicas.Where(replica => replica != wanted)],
+            };
+            if (
+                await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    [MetaChange.Put(MetaRows.RangeKey(range), preferred)],
+                    cancellationToken
+                )
+            )
                 break;
         }
 
-        await grains.GetGrain<IKeyRangeGrain>(range.Value).TransferLeaderAsync(target).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+        await grains
+            .GetGrain<IKeyRangeGrain>(range.Value)
+            .TransferLeaderAsync(target)
+            .WaitAsync(cancellationToken)
+            .OrThrowAsync(Unanswered);
     }
 
-    public async Task<RangeDescriptor> SplitAsync(RangeId range, ReadOnlyMemory<byte>? key, CancellationToken cancellationToken)
+    public async Task<RangeDescriptor> SplitAsync(
+        RangeId range,
+        ReadOnlyMemory<byte>? key,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
             var snapshot = await meta.RefreshAsync(cancellationToken);
-            var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
+            var descriptor = snapshot.FindRange(range)
+                ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
             if (FamilyOf(snapshot, descriptor) == KeyspaceFamily.Eventual)
-                throw Failed(ErrorCode.UnsupportedForFamily, $"range {range} belongs to an eventual keyspace, whose partitions stay as they are");
-            var routingKey = key is { } at ? snapshot.FindKeyspace(descriptor.Keyspace)!.RoutingKeyOf(at).ToArray() : null;
+                throw Failed(
+                    ErrorCode.UnsupportedForFamily,
+                    $"range {range} belongs to an eventual keyspace, whose partitions stay as they are"
+                );
+            var routingKey = key is { } at
+                ? snapshot.FindKeyspace(descriptor.Keyspace)!.RoutingKeyOf(at).ToArray()
+                : null;
             if ((await GetRangeAsync(range, cancellationToken)).Leader is { } leader)
             {
                 try
                 {
-                    return await grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, leader).ToString()).SplitAsync(routingKey).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+                    return await grains
+                        .GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, leader).ToString())
+                        .SplitAsync(routingKey)
+                        .WaitAsync(cancellationToken)
+                        .OrThrowAsync(Unanswered);
                 }
-                catch (GrainDbException exception) when (exception.Failure is { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied })
+                catch (GrainDbException exception)
+                    when (exception.Failure is { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied })
                 {
                     // It has just handed the range over.
                 }
             }
 
-            await grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+            await grains
+                .GetGrain<IKeyRangeGrain>(range.Value)
+                .WakeAsync()
+                .WaitAsync(cancellationToken)
+                .OrThrowAsync(Unanswered);
             await Task.Delay(ElectionRound, time, cancellationToken);
         }
     }
@@ -173,33 +282,60 @@ internal sealed class ClusterView(
     public async Task CheckpointAsync(RangeId range, CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        var descriptor = snapshot.FindRange(range) ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
+        var descriptor = snapshot.FindRange(range)
+            ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
         if (FamilyOf(snapshot, descriptor) == KeyspaceFamily.Eventual)
         {
-            var there = descriptor.Nodes.Where(name => live.Find(name) is not null).Select(name => grains.GetGrain<IEventualReplicaGrain>(new ReplicaKey(range, name).ToString()));
-            await Task.WhenAll(there.Select(replica => replica.CheckpointAsync()).ToList()).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+            var there = descriptor
+                .Nodes.Where(name => live.Find(name) is not null)
+                .Select(name => grains.GetGrain<IEventualReplicaGrain>(new ReplicaKey(range, name).ToString()));
+            await Task.WhenAll(there.Select(replica => replica.CheckpointAsync()).ToList())
+                .WaitAsync(cancellationToken)
+                .OrThrowAsync(Unanswered);
             return;
         }
 
-        await grains.GetGrain<IKeyRangeGrain>(range.Value).CheckpointAsync().WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+        await grains
+            .GetGrain<IKeyRangeGrain>(range.Value)
+            .CheckpointAsync()
+            .WaitAsync(cancellationToken)
+            .OrThrowAsync(Unanswered);
     }
 
     public async Task CollectGarbageAsync(CancellationToken cancellationToken)
     {
-        var loaded = (await GetRangesAsync(null, unhealthyOnly: false, cancellationToken)).Where(range => range.Leader is not null);
+        var loaded = (await GetRangesAsync(null, unhealthyOnly: false, cancellationToken)).Where(range =>
+            range.Leader is not null
+        );
         foreach (var range in loaded)
-            await grains.GetGrain<IKeyRangeGrain>(range.Descriptor.Id.Value).CollectGarbageAsync().WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+            await grains
+                .GetGrain<IKeyRangeGrain>(range.Descriptor.Id.Value)
+                .CollectGarbageAsync()
+                .WaitAsync(cancellationToken)
+                .OrThrowAsync(Unanswered);
     }
 
-    public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) => GetReadinessAsync(readsSuffice: false, cancellationToken);
+    public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) =>
+        GetReadinessAsync(readsSuffice: false, cancellationToken);
 
-    public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) => Task.FromResult(
-        !live.IsActive(silo.SiloAddress) ? "the silo is not an active member of the cluster" : clocks.WhyNotReady ?? membership.NotReady ?? (readsSuffice ? null : storage.Room.WhyFull));
+    public Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
+        Task.FromResult(
+            !live.IsActive(silo.SiloAddress)
+                ? "the silo is not an active member of the cluster"
+                : clocks.WhyNotReady ?? membership.NotReady ?? (readsSuffice ? null : storage.Room.WhyFull)
+        );
 
-    /// <summary>Also waits for the clock: the node draws no timestamps before its first comparison, and serves no requests while its clock is off.</summary>
-    public Task WaitUntilReadyAsync(CancellationToken cancellationToken) => Task.WhenAll(membership.FirstReady, clocks.FirstRight).WaitAsync(cancellationToken);
+    /// <summary>
+    /// Also waits for the clock: the node draws no timestamps before its first comparison, and serves no requests while
+    /// its clock is off.
+    /// </summary>
+    public Task WaitUntilReadyAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(membership.FirstReady, clocks.FirstRight).WaitAsync(cancellationToken);
 
-    private async Task<Dictionary<string, NodeReport?>> CollectReportsAsync(IEnumerable<string> nodes, CancellationToken cancellationToken)
+    private async Task<Dictionary<string, NodeReport?>> CollectReportsAsync(
+        IEnumerable<string> nodes,
+        CancellationToken cancellationToken
+    )
     {
         var pending = nodes.ToDictionary(name => name, name => ReportAsync(name, cancellationToken));
         await Task.WhenAll(pending.Values);
@@ -213,7 +349,9 @@ internal sealed class ClusterView(
             return null;
         try
         {
-            return await silent.UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).ReportAsync()).WaitAsync(ReportTimeout, time, cancellationToken);
+            return await silent
+                .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).ReportAsync())
+                .WaitAsync(ReportTimeout, time, cancellationToken);
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {
@@ -223,7 +361,8 @@ internal sealed class ClusterView(
 
     private static Failure Unanswered => Failure.Unknown(ErrorCode.OutcomeUnknown, "the range did not answer in time");
 
-    private static KeyspaceFamily FamilyOf(MetaSnapshot snapshot, RangeDescriptor range) => snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong;
+    private static KeyspaceFamily FamilyOf(MetaSnapshot snapshot, RangeDescriptor range) =>
+        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong;
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 }

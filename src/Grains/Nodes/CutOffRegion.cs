@@ -8,34 +8,65 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Grains.Nodes;
 
-/// <summary>Lets a node serve from the newest catalog in its region while the meta range does not answer, where other regions may be the cause.</summary>
+/// <summary>
+/// Lets a node serve from the newest catalog in its region while the meta range does not answer, where other regions
+/// may be the cause.
+/// </summary>
 internal sealed class CutOffRegion(
-    NodeOptions node, NodeStorage storage, MetaCache meta, CatalogFile file, BuiltInSagas sagas, LiveNodes live, IGrainFactory grains, TimeProvider time)
+    NodeOptions node,
+    NodeStorage storage,
+    MetaCache meta,
+    CatalogFile file,
+    BuiltInSagas sagas,
+    LiveNodes live,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
-    /// <summary>How long a starting node waits for a meta range that may have a majority here, although a region is unreachable.</summary>
+    /// <summary>
+    /// How long a starting node waits for a meta range that may have a majority here, although a region is unreachable.
+    /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
 
     private readonly long _started = time.GetTimestamp();
 
-    /// <summary>Returns whether the node is ready. It takes the catalog from its disk only after it has tried its links, because that copy may be long outdated.</summary>
+    /// <summary>
+    /// Returns whether the node is ready. It takes the catalog from its disk only after it has tried its links, because
+    /// that copy may be long outdated.
+    /// </summary>
     public async Task<bool> GoesOnAsync()
     {
         if (!live.HasFarNodes || live.IsConnecting)
             return false;
-        if (meta.Current is null && meta.WhyCutOff is null && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartPatience))
+        if (
+            meta.Current is null
+            && meta.WhyCutOff is null
+            && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartPatience)
+        )
             return false;
         if (meta.Current is null)
             meta.Adopt(file.TryRead());
-        if (!await AskOwnRegionAsync() || meta.Current is not { Catalog.HadCache: true } snapshot || snapshot.Catalog.DatabaseId != storage.Identity.DatabaseId)
+        if (
+            !await AskOwnRegionAsync()
+            || meta.Current is not { Catalog.HadCache: true } snapshot
+            || snapshot.Catalog.DatabaseId != storage.Identity.DatabaseId
+        )
             return false;
         sagas.Follow(snapshot);
-        return snapshot.FindNode(node.Name) is { State: not NodeState.Removed } row && row.Incarnation == storage.Identity.Incarnation;
+        return snapshot.FindNode(node.Name) is { State: not NodeState.Removed } row
+            && row.Incarnation == storage.Identity.Incarnation;
     }
 
-    /// <summary>Takes a newer catalog from the nodes of this region. Returns whether most of them answer; if not, this node is cut off, and not its region.</summary>
+    /// <summary>
+    /// Takes a newer catalog from the nodes of this region. Returns whether most of them answer; if not, this node is
+    /// cut off, and not its region.
+    /// </summary>
     private async Task<bool> AskOwnRegionAsync()
     {
-        var asked = live.Names().Where(name => !live.IsFar(name)).Select(name => grains.GetGrain<INodeGrain>(name).CopyCatalogAsync(meta.Current?.Version ?? default)).ToList();
+        var asked = live.Names()
+            .Where(name => !live.IsFar(name))
+            .Select(name => grains.GetGrain<INodeGrain>(name).CopyCatalogAsync(meta.Current?.Version ?? default))
+            .ToList();
         await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var answers = asked.FindAll(answer => answer.IsCompletedSuccessfully);
         foreach (var answer in answers)

@@ -16,10 +16,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Joins this node to the database, and keeps its view of the meta range fresh. Each round is idempotent: (1) Fetch the view. If there is no database yet, the
-/// first bootstrap node forms the meta range and creates it. (2) Refuse a database other than the one in the data directory. (3) Write the node's row. (4) On
-/// one live node, end dead backup jobs, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all bootstrap nodes are up. (5) Delete
-/// replicas of deleted ranges.
+/// Joins this node to the database, and keeps its view of the meta range fresh. Each round is idempotent: (1) Fetch the
+/// view. If there is no database yet, the first bootstrap node forms the meta range and creates it. (2) Refuse a
+/// database other than the one in the data directory. (3) Write the node's row. (4) On one live node, end dead backup
+/// jobs, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all
+/// bootstrap nodes are up. (5) Delete replicas of deleted ranges.
 /// </summary>
 internal sealed class DatabaseMembership(
     NodeOptions node,
@@ -35,7 +36,8 @@ internal sealed class DatabaseMembership(
     LiveNodes live,
     NodeHints hints,
     TimeProvider time,
-    ILogger<DatabaseMembership> logger) : BackgroundLoop
+    ILogger<DatabaseMembership> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan RoundWhileJoining = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RoundWhenJoined = TimeSpan.FromSeconds(1);
@@ -72,7 +74,8 @@ internal sealed class DatabaseMembership(
             }
             catch (Exception exception)
             {
-                notReady = await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
+                notReady =
+                    await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
                     : exception is GrainDbException ? exception.Message
                     : $"the meta range does not answer: {exception.Message}";
             }
@@ -99,12 +102,15 @@ internal sealed class DatabaseMembership(
         if (storage.Identity.DatabaseId is not { } joined)
             storage.JoinDatabase(snapshot.Catalog.DatabaseId);
         else if (joined != snapshot.Catalog.DatabaseId)
-            return $"the data directory belongs to database {joined}, but this cluster has database {snapshot.Catalog.DatabaseId}; start the node with the right directory or cluster";
+            return $"the data directory belongs to database {joined}, but this cluster has database "
+                + $"{snapshot.Catalog.DatabaseId}; start the node with the right directory or cluster";
         snapshot = await RegisterAsync(snapshot, cancellationToken);
         if (snapshot.FindNode(node.Name) is { State: NodeState.Removed })
-            return "this node was removed from the cluster and can be stopped; to join again, start it with an empty data directory";
+            return "this node was removed from the cluster and can be stopped; "
+                + "to join again, start it with an empty data directory";
         if (live.HasLinks && snapshot.RegionOf(node.Name) is { } region && region != node.Region)
-            return $"the database has this node in region {region}, but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
+            return $"the database has this node in region {region}, "
+                + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         if (snapshot.FirstLive(live) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
@@ -112,7 +118,10 @@ internal sealed class DatabaseMembership(
         if (snapshot.RunningJob is { Job.Kind: BackupJobKind.Restore })
             return null; // it may be replacing the keyspaces of the first start, and its operator must reach the node
         var missing = node.BootstrapNodes.Where(name => snapshot.FindNode(name) is null).ToList();
-        if (meta.Current is { Catalog.IsFresh: false } current && current.FindKeyspace(SystemKeyspaces.Default) is not { State: KeyspaceState.Creating })
+        if (
+            meta.Current is { Catalog.IsFresh: false } current
+            && current.FindKeyspace(SystemKeyspaces.Default) is not { State: KeyspaceState.Creating }
+        )
             return HasOnlyDefaults(current) ? FindMissingKeyspace(current) : null;
         return missing.Count > 0
             ? $"waiting for bootstrap nodes to create the database; missing: {string.Join(", ", missing)}"
@@ -120,17 +129,20 @@ internal sealed class DatabaseMembership(
     }
 
     /// <summary>
-    /// Whether the database has only the keyspaces of its first start. A node of a database in use is ready even while a new system keyspace is being created.
+    /// Whether the database has only the keyspaces of its first start. A node of a database in use is ready even while
+    /// a new system keyspace is being created.
     /// </summary>
-    private static bool HasOnlyDefaults(MetaSnapshot snapshot) =>
-        snapshot.KeyspaceRows.All(IsOfFirstStart);
+    private static bool HasOnlyDefaults(MetaSnapshot snapshot) => snapshot.KeyspaceRows.All(IsOfFirstStart);
 
-    private static bool IsOfFirstStart(KeyspaceRow row) => row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
+    private static bool IsOfFirstStart(KeyspaceRow row) =>
+        row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
 
-    private static bool IsNeededToBeReady(KeyspaceRow row) => row.State == KeyspaceState.Creating ? IsOfFirstStart(row) : row.Keyspace.IsSystem;
+    private static bool IsNeededToBeReady(KeyspaceRow row) =>
+        row.State == KeyspaceState.Creating ? IsOfFirstStart(row) : row.Keyspace.IsSystem;
 
     private static string? FindMissingKeyspace(MetaSnapshot snapshot) =>
-        SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later ? $"keyspace {later.Name} is being created"
+        SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later
+            ? $"keyspace {later.Name} is being created"
         : !snapshot.Catalog.HadCache ? $"the keyspace '{SystemKeyspaces.Cache}' is being created"
         : null;
 
@@ -143,15 +155,20 @@ internal sealed class DatabaseMembership(
         }
         catch (GrainDbException) when (formation.MayCreateDatabase)
         {
-            // The condition of the write ensures that only one database is created. If there already is one, the write is refused.
+            // The condition of the write ensures that only one database is created. If there already is one, the write
+            // is refused.
             var keyspace = SystemKeyspaces.MetaKeyspace with { ReplicationFactor = meta.MetaRange.Replicas.Length };
             await meta.TryCreateAsync(
                 new CatalogRow(Guid.NewGuid(), CatalogRow.FirstRangeId, RingVersion: 0) { Regions = [node.Region] },
                 [
-                    MetaChange.Put(MetaRows.KeyspaceKey(SystemKeyspaces.Meta), new KeyspaceRow(keyspace, KeyspaceState.Active)),
+                    MetaChange.Put(
+                        MetaRows.KeyspaceKey(SystemKeyspaces.Meta),
+                        new KeyspaceRow(keyspace, KeyspaceState.Active)
+                    ),
                     MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), meta.MetaRange),
                 ],
-                cancellationToken);
+                cancellationToken
+            );
             return await meta.RefreshAsync(cancellationToken);
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
@@ -163,7 +180,10 @@ internal sealed class DatabaseMembership(
         }
     }
 
-    /// <summary>Writes the node's row if it is new or lacks current facts about the node. Weight and state stay as the row has them.</summary>
+    /// <summary>
+    /// Writes the node's row if it is new or lacks current facts about the node. Weight and state stay as the row has
+    /// them.
+    /// </summary>
     private async Task<MetaSnapshot> RegisterAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
         while (true)
@@ -173,20 +193,50 @@ internal sealed class DatabaseMembership(
                 return snapshot;
             if (known is { State: NodeState.Removed })
                 known = null; // its name is free for a node with another data directory
-            var row = (known ?? new NodeRow(node.Name, storage.Identity.Incarnation, node.Region, node.Weight, NodeState.Active, node.HttpEndpoint) { IsWitness = node.IsWitness }) with
+            var row = (
+                known
+                ?? new NodeRow(
+                    node.Name,
+                    storage.Identity.Incarnation,
+                    node.Region,
+                    node.Weight,
+                    NodeState.Active,
+                    node.HttpEndpoint
+                )
+                {
+                    IsWitness = node.IsWitness,
+                }
+            ) with
             {
                 Incarnation = storage.Identity.Incarnation,
                 Http = node.HttpEndpoint,
                 RecordFormat = NodeRow.CurrentRecordFormat,
-                IsEmpty = known is { State: NodeState.Draining } && !storage.Replicas.Values.Any(replica => replica.IsOpened) && hints.Store is { Count: 0, Lost.Count: 0 },
+                IsEmpty =
+                    known is { State: NodeState.Draining }
+                    && !storage.Replicas.Values.Any(replica => replica.IsOpened)
+                    && hints.Store is { Count: 0, Lost.Count: 0 },
             };
-            var listsRegions = snapshot.AllNodesKnow(NodeRow.KnowsRegions); // earlier versions drop the list with each change
-            if (row == known && (!listsRegions || snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true))
+            // Earlier versions drop the list with each change.
+            var listsRegions = snapshot.AllNodesKnow(NodeRow.KnowsRegions);
+            if (
+                row == known
+                && (!listsRegions || snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
+            )
                 return snapshot;
-            var catalog = known is null ? snapshot.Catalog with { RingVersion = snapshot.Catalog.RingVersion + 1 } : snapshot.Catalog;
+            var catalog = known is null
+                ? snapshot.Catalog with
+                {
+                    RingVersion = snapshot.Catalog.RingVersion + 1,
+                }
+                : snapshot.Catalog;
             if (listsRegions)
                 catalog = catalog with { Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)] };
-            await meta.TryChangeAsync(snapshot, catalog, [MetaChange.Put(MetaRows.NodeKey(node.Name), row)], cancellationToken);
+            await meta.TryChangeAsync(
+                snapshot,
+                catalog,
+                [MetaChange.Put(MetaRows.NodeKey(node.Name), row)],
+                cancellationToken
+            );
             snapshot = meta.Current!;
         }
     }
@@ -196,19 +246,35 @@ internal sealed class DatabaseMembership(
         await backups.CleanUpAsync(snapshot, cancellationToken);
 
         // A user's keyspace may wait for elections, or for nodes that are down. That must not delay this node's start.
-        var unfinished = snapshot.KeyspaceRows.Where(row => row.State is not (KeyspaceState.Active or KeyspaceState.Restoring));
+        var unfinished = snapshot.KeyspaceRows.Where(row =>
+            row.State is not (KeyspaceState.Active or KeyspaceState.Restoring)
+        );
         foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(IsNeededToBeReady))
             await FinishKeyspaceAsync(row, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);
 
-        foreach (var later in SystemKeyspaces.Later.Concat(BackupJobs.MissingDefaults(snapshot)).Concat(sagaHomes.Needed(snapshot)))
+        foreach (
+            var later in SystemKeyspaces
+                .Later.Concat(BackupJobs.MissingDefaults(snapshot))
+                .Concat(sagaHomes.Needed(snapshot))
+        )
         {
-            if (snapshot.FindKeyspace(later.Name) is null && !snapshot.IsBeingRestored(later.Name) && meta.Current is { Catalog.IsFresh: false })
+            if (
+                snapshot.FindKeyspace(later.Name) is null
+                && !snapshot.IsBeingRestored(later.Name)
+                && meta.Current is { Catalog.IsFresh: false }
+            )
                 await FinishKeyspaceAsync(new KeyspaceRow(later, KeyspaceState.Creating), cancellationToken);
         }
 
-        if (meta.Current is { Catalog: { IsFresh: false, HadCache: false } } && await FinishKeyspaceAsync(new KeyspaceRow(SystemKeyspaces.CacheKeyspace, KeyspaceState.Creating), cancellationToken))
+        if (
+            meta.Current is { Catalog: { IsFresh: false, HadCache: false } }
+            && await FinishKeyspaceAsync(
+                new KeyspaceRow(SystemKeyspaces.CacheKeyspace, KeyspaceState.Creating),
+                cancellationToken
+            )
+        )
             await RecordCacheAsync(cancellationToken);
     }
 
@@ -219,7 +285,10 @@ internal sealed class DatabaseMembership(
             await meta.TryChangeAsync(snapshot, catalog with { HadCache = true }, [], cancellationToken);
     }
 
-    /// <summary>Completes a keyspace. If that is impossible now, for example because a node is down, the round continues without it.</summary>
+    /// <summary>
+    /// Completes a keyspace. If that is impossible now, for example because a node is down, the round continues without
+    /// it.
+    /// </summary>
     /// <returns>True if the keyspace is complete, or if clients already use its name.</returns>
     private async Task<bool> FinishKeyspaceAsync(KeyspaceRow row, CancellationToken cancellationToken)
     {
@@ -255,14 +324,19 @@ internal sealed class DatabaseMembership(
     }
 
     /// <summary>
-    /// Deletes the files of deleted ranges. Range ids are never reused, so an id below the next one that is missing in the view belongs to a deleted range.
+    /// Deletes the files of deleted ranges. Range ids are never reused, so an id below the next one that is missing in
+    /// the view belongs to a deleted range.
     /// </summary>
     private async Task RemoveOrphansAsync(MetaSnapshot snapshot)
     {
         foreach (var range in storage.KnownRanges())
         {
-            if (range != RangeId.Meta && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindRange(range) is null
-                && (snapshot.FindSuccession(range) is null || storage.FindReplica(range) is null)) // a failover lists its lost writes first
+            if (
+                range != RangeId.Meta
+                && range.Value < snapshot.Catalog.NextRangeId
+                && snapshot.FindRange(range) is null
+                && (snapshot.FindSuccession(range) is null || storage.FindReplica(range) is null)
+            ) // a failover lists its lost writes first
             {
                 await ForgetAsync(range);
             }

@@ -46,7 +46,8 @@ internal sealed class NodeGrain(
     LiveNodes live,
     CatalogFile catalog,
     MetaCache meta,
-    TimeProvider time) : Grain, INodeGrain
+    TimeProvider time
+) : Grain, INodeGrain
 {
     private static readonly TimeSpan LeaseRound = TimeSpan.FromMilliseconds(20);
 
@@ -61,13 +62,16 @@ internal sealed class NodeGrain(
         return Task.Run(() => storage.CreateReplicas(creation));
     }
 
-    public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) => Task.Run(() => replicas.HostOf(range).RemoveReplicaAsync(range, replica, epoch));
+    public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
+        Task.Run(() => replicas.HostOf(range).RemoveReplicaAsync(range, replica, epoch));
 
-    public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) => Task.Run(() => storage.OfferMetaReplica(former));
+    public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) =>
+        Task.Run(() => storage.OfferMetaReplica(former));
 
     public Task<MetaKnowledge> GetMetaKnowledgeAsync() => Task.FromResult(Knowledge(storage.MetaPlace));
 
-    public Task RetireReplicasAsync(RangeId[] ranges) => Task.WhenAll(ranges.Select(range => replicas.HostOf(range).RetireAsync(range)));
+    public Task RetireReplicasAsync(RangeId[] ranges) =>
+        Task.WhenAll(ranges.Select(range => replicas.HostOf(range).RetireAsync(range)));
 
     public async Task FreezeReplicasAsync(RangeId[] ranges)
     {
@@ -97,20 +101,28 @@ internal sealed class NodeGrain(
 
     public async Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction)
     {
-        var answers = await Task.WhenAll(local.All.Select(async leader => (leader.Range, Result: await leader.Decisions.FenceAsync(transaction))));
+        var answers = await Task.WhenAll(
+            local.All.Select(async leader => (leader.Range, Result: await leader.Decisions.FenceAsync(transaction)))
+        );
         var asked = answers.Where(answer => answer.Result?.Failure is null).ToList();
         var outcomes = asked.Select(answer => answer.Result?.Outcome).OfType<Timestamp>().ToList();
-        return new TransactionMemories(outcomes.DefaultIfEmpty().Max(), outcomes.Exists(outcome => outcome.IsZero), [.. asked.Select(answer => answer.Range)])
+        return new TransactionMemories(
+            outcomes.DefaultIfEmpty().Max(),
+            outcomes.Exists(outcome => outcome.IsZero),
+            [.. asked.Select(answer => answer.Range)]
+        )
         {
             IsPrepared = asked.Exists(answer => answer.Result is null),
         };
     }
 
-    public Task<bool> CoordinatesAsync(TransactionId transaction) => Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
+    public Task<bool> CoordinatesAsync(TransactionId transaction) =>
+        Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
 
     public Task<bool> RunsSagaAsync(string id) => Task.FromResult(sagas.Contains(id));
 
-    public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) => Task.FromResult(calls.Heartbeat(heartbeats));
+    public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
+        Task.FromResult(calls.Heartbeat(heartbeats));
 
     public Task<HintAnswer> StoreHintAsync(Hint hint) => hints.StoreAsync(hint);
 
@@ -128,18 +140,21 @@ internal sealed class NodeGrain(
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 
-    public Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) => Task.Run(() => surveys.SurveyReadersAsync(survey));
+    public Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) =>
+        Task.Run(() => surveys.SurveyReadersAsync(survey));
 
     public Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => Task.Run(() => surveys.SurveyLossAsync(survey));
 
     public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
 
-    public Task<byte[]?> CopyCatalogAsync(Timestamp above) => meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
+    public Task<byte[]?> CopyCatalogAsync(Timestamp above) =>
+        meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
 
-    private MetaKnowledge Knowledge(MetaPlace place) => new(storage.Identity.DatabaseId, place.MetaRange)
-    {
-        AsOf = new Timestamp(place.AsOf),
-        Newest = Timestamp.Later(storage.Clock.Last, Timestamp.Zero.Next),
-        Clock = clocks.Read(),
-    };
+    private MetaKnowledge Knowledge(MetaPlace place) =>
+        new(storage.Identity.DatabaseId, place.MetaRange)
+        {
+            AsOf = new Timestamp(place.AsOf),
+            Newest = Timestamp.Later(storage.Clock.Last, Timestamp.Zero.Next),
+            Clock = clocks.Read(),
+        };
 }

@@ -9,23 +9,41 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>Joins a range's descriptor with the reports of its nodes.</summary>
 internal static class RangeStatusBuilder
 {
-    public static RangeStatus Build(RangeDescriptor range, KeyspaceFamily family, IReadOnlyDictionary<string, NodeReport?> reports)
+    public static RangeStatus Build(
+        RangeDescriptor range,
+        KeyspaceFamily family,
+        IReadOnlyDictionary<string, NodeReport?> reports
+    )
     {
-        var known = range.Replicas.Select(replica => (Replica: replica, Report: Find(reports, replica, range.Id))).ToList();
+        var known = range
+            .Replicas.Select(replica => (Replica: replica, Report: Find(reports, replica, range.Id)))
+            .ToList();
         var (leading, leader) = known.FirstOrDefault(pair => pair.Report is { Role: ReplicaRole.Leader });
         // The leader's log has the valid configuration. Without a leader, take the one of the most advanced log.
-        var configuration = leader?.Configuration ?? known
-            .Select(pair => pair.Report)
-            .Where(report => report?.Configuration is not null)
-            .MaxBy(report => (report!.Epoch, report.Lsn))?.Configuration;
-        var readers = (range.Readers ?? []).Select(reader => ToStatus(reader.Node, Find(reports, reader, range.Id), leader) with { Id = reader.Id, Role = ReplicaRole.Reader });
+        var configuration = leader?.Configuration
+            ?? known
+                .Select(pair => pair.Report)
+                .Where(report => report?.Configuration is not null)
+                .MaxBy(report => (report!.Epoch, report.Lsn))
+                ?.Configuration;
+        var readers = (range.Readers ?? []).Select(reader =>
+            ToStatus(reader.Node, Find(reports, reader, range.Id), leader) with
+            {
+                Id = reader.Id,
+                Role = ReplicaRole.Reader,
+            }
+        );
         return new RangeStatus
         {
             Descriptor = range,
             Family = family,
             Leader = leader is null ? null : leading.Node,
             Epoch = leader?.Epoch ?? default,
-            Replicas = [.. known.Select(pair => ToStatus(pair.Replica.Node, pair.Report, leader) with { Id = pair.Replica.Id }), .. readers],
+            Replicas =
+            [
+                .. known.Select(pair => ToStatus(pair.Replica.Node, pair.Report, leader) with { Id = pair.Replica.Id }),
+                .. readers,
+            ],
             Configuration = configuration,
             Keys = leader?.Keys ?? LargestOf(known, report => report.Keys),
             Bytes = leader?.Bytes ?? LargestOf(known, report => report.Bytes),
@@ -38,29 +56,67 @@ internal static class RangeStatusBuilder
     }
 
     /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
-    public static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) => status with
-    {
-        Undecided = status.Undecided?.Select(each => each with { AnchorRegion = snapshot.FindHeir(each.Anchor) is { } anchor ? snapshot.RuleOf(anchor)?.Home : null }).ToArray(),
-    };
+    public static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) =>
+        status with
+        {
+            Undecided = status
+                .Undecided?.Select(each =>
+                    each with
+                    {
+                        AnchorRegion = snapshot.FindHeir(each.Anchor) is { } anchor
+                            ? snapshot.RuleOf(anchor)?.Home
+                            : null,
+                    }
+                )
+                .ToArray(),
+        };
 
-    public static bool IsUnhealthy(RangeStatus status) => status.Replicas.Any(replica => replica.State is not (ReplicaState.Idle or ReplicaState.Member));
+    public static bool IsUnhealthy(RangeStatus status) =>
+        status.Replicas.Any(replica => replica.State is not (ReplicaState.Idle or ReplicaState.Member));
 
     private static ReplicaStatus ToStatus(string node, ReplicaReport? report, ReplicaReport? leader)
     {
         if (report is null)
-            return new ReplicaStatus(node, ReplicaRole.Follower, ReplicaState.Unreachable, default, 0, "the node does not answer");
+            return new ReplicaStatus(
+                node,
+                ReplicaRole.Follower,
+                ReplicaState.Unreachable,
+                default,
+                0,
+                "the node does not answer"
+            );
 
         // A follower may have more records than the leader, from a former leader. It does not lag.
-        var lag = leader is null || report.State == ReplicaState.Idle || report.Lsn > leader.Lsn ? 0 : (long)(leader.Lsn.Value - report.Lsn.Value);
-        return new ReplicaStatus(node, report.Role, report.State, report.Lsn, lag, report.Detail) { Applied = report.Applied, Eventual = report.Eventual };
+        var lag =
+            leader is null || report.State == ReplicaState.Idle || report.Lsn > leader.Lsn
+                ? 0
+                : (long)(leader.Lsn.Value - report.Lsn.Value);
+        return new ReplicaStatus(node, report.Role, report.State, report.Lsn, lag, report.Detail)
+        {
+            Applied = report.Applied,
+            Eventual = report.Eventual,
+        };
     }
 
-    /// <summary>The largest value among the replicas of an eventual partition, which may each lack something. Unknown for a strong range without a leader.</summary>
-    private static long LargestOf(IEnumerable<(ReplicaDescriptor Replica, ReplicaReport? Report)> known, Func<ReplicaReport, long> figure) =>
-        known.Select(pair => pair.Report is { Eventual: not null } report ? figure(report) : -1).DefaultIfEmpty(-1).Max();
+    /// <summary>
+    /// The largest value among the replicas of an eventual partition, which may each lack something. Unknown for a
+    /// strong range without a leader.
+    /// </summary>
+    private static long LargestOf(
+        IEnumerable<(ReplicaDescriptor Replica, ReplicaReport? Report)> known,
+        Func<ReplicaReport, long> figure
+    ) =>
+        known
+            .Select(pair => pair.Report is { Eventual: not null } report ? figure(report) : -1)
+            .DefaultIfEmpty(-1)
+            .Max();
 
     /// <summary>Finds the report of exactly this replica, not of another replica of the same range.</summary>
-    public static ReplicaReport? Find(IReadOnlyDictionary<string, NodeReport?> reports, ReplicaDescriptor wanted, RangeId range)
+    public static ReplicaReport? Find(
+        IReadOnlyDictionary<string, NodeReport?> reports,
+        ReplicaDescriptor wanted,
+        RangeId range
+    )
     {
         if (reports.GetValueOrDefault(wanted.Node) is not { } report)
             return null;
@@ -70,7 +126,7 @@ internal static class RangeStatusBuilder
                 Range = range,
                 Replica = wanted.Id,
                 State = ReplicaState.Broken,
-                Detail = $"the node has no replica {wanted.Id}; it was removed, or the data directory was replaced"
+                Detail = $"the node has no replica {wanted.Id}; it was removed, or the data directory was replaced",
             };
     }
 }

@@ -10,38 +10,95 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Grains.Nodes;
 
-/// <summary>Metrics of regions and readers. Each node tells what it knows without a call: a reader the age of its state, a leader the records that its readers lack.</summary>
-internal sealed class RegionInstruments(NodeOptions node, MetaCache meta, LiveNodes live, ReplicaHost host, LocalRanges local, HybridLogicalClock clock) : NodeMeter(node)
+/// <summary>
+/// Metrics of regions and readers. Each node tells what it knows without a call: a reader the age of its state, a
+/// leader the records that its readers lack.
+/// </summary>
+internal sealed class RegionInstruments(
+    NodeOptions node,
+    MetaCache meta,
+    LiveNodes live,
+    ReplicaHost host,
+    LocalRanges local,
+    HybridLogicalClock clock
+) : NodeMeter(node)
 {
     private readonly string _node = node.Name;
 
     protected override void Observe(Meter meter)
     {
-        meter.CreateObservableGauge("graindb.region.reachable", Reachable, "{region}", "1 if a node of the region is up as this node sees it, else 0.");
-        meter.CreateObservableGauge("graindb.reader.lag", Ages, "s", "Age of the oldest state among the readers on this node, by home. Infinite while one has no state.");
-        meter.CreateObservableGauge("graindb.reader.lag_records", Records, "{record}", "Committed records of ranges led here that their readers lack, by home and region of the reader.");
+        meter.CreateObservableGauge(
+            "graindb.region.reachable",
+            Reachable,
+            "{region}",
+            "1 if a node of the region is up as this node sees it, else 0."
+        );
+        meter.CreateObservableGauge(
+            "graindb.reader.lag",
+            Ages,
+            "s",
+            "Age of the oldest state among the readers on this node, by home. Infinite while one has no state."
+        );
+        meter.CreateObservableGauge(
+            "graindb.reader.lag_records",
+            Records,
+            "{record}",
+            "Committed records of ranges led here that their readers lack, by home and region of the reader."
+        );
     }
 
     private static KeyValuePair<string, object?> Tag(string name, string? value) => new(name, value);
 
-    private IEnumerable<Measurement<int>> Reachable() => (meta.Current?.Members ?? [])
-        .GroupBy(row => row.Region, StringComparer.Ordinal)
-        .Select(region => new Measurement<int>(region.Any(row => live.Find(row.Name) is not null) ? 1 : 0, Tag("region", region.Key)));
+    private IEnumerable<Measurement<int>> Reachable() =>
+        (meta.Current?.Members ?? [])
+            .GroupBy(row => row.Region, StringComparer.Ordinal)
+            .Select(region => new Measurement<int>(
+                region.Any(row => live.Find(row.Name) is not null) ? 1 : 0,
+                Tag("region", region.Key)
+            ));
 
-    private IEnumerable<Measurement<double>> Ages() => meta.Current is not { } snapshot || !clock.IsSettled ? [] : snapshot.Ranges
-        .Where(range => range.ReaderOn(_node) is not null)
-        .GroupBy(range => snapshot.RuleOf(range)?.Home, range => host.FindOpen(range.Id)?.Applier.NewestSnapshot ?? Timestamp.Zero, StringComparer.Ordinal)
-        .Select(readers => new Measurement<double>(AgeOf(readers.Min()), Tag("home", readers.Key)));
+    private IEnumerable<Measurement<double>> Ages() =>
+        meta.Current is not { } snapshot || !clock.IsSettled
+            ? []
+            : snapshot
+                .Ranges.Where(range => range.ReaderOn(_node) is not null)
+                .GroupBy(
+                    range => snapshot.RuleOf(range)?.Home,
+                    range => host.FindOpen(range.Id)?.Applier.NewestSnapshot ?? Timestamp.Zero,
+                    StringComparer.Ordinal
+                )
+                .Select(readers => new Measurement<double>(AgeOf(readers.Min()), Tag("home", readers.Key)));
 
-    private double AgeOf(Timestamp state) => state.IsZero ? double.PositiveInfinity : Math.Max(0, clock.Now().Milliseconds - state.Milliseconds) / 1000.0;
+    private double AgeOf(Timestamp state) =>
+        state.IsZero ? double.PositiveInfinity : Math.Max(0, clock.Now().Milliseconds - state.Milliseconds) / 1000.0;
 
-    private IEnumerable<Measurement<long>> Records() => meta.Current is not { Regions.Count: > 1 } snapshot ? [] : local.All
-        .SelectMany(leader => leader.Readers, (leader, reader) => (Home: HomeOf(snapshot, leader), Region: snapshot.RegionOf(reader.Node), Records: LackedBy(leader, reader.Id)))
-        .GroupBy(reader => (reader.Home, reader.Region), reader => reader.Records)
-        .Select(readers => new Measurement<long>(readers.Sum(), Tag("home", readers.Key.Home), Tag("region", readers.Key.Region)));
+    private IEnumerable<Measurement<long>> Records() =>
+        meta.Current is not { Regions.Count: > 1 } snapshot
+            ? []
+            : local
+                .All.SelectMany(
+                    leader => leader.Readers,
+                    (leader, reader) =>
+                        (
+                            Home: HomeOf(snapshot, leader),
+                            Region: snapshot.RegionOf(reader.Node),
+                            Records: LackedBy(leader, reader.Id)
+                        )
+                )
+                .GroupBy(reader => (reader.Home, reader.Region), reader => reader.Records)
+                .Select(readers => new Measurement<long>(
+                    readers.Sum(),
+                    Tag("home", readers.Key.Home),
+                    Tag("region", readers.Key.Region)
+                ));
 
-    private static string? HomeOf(MetaSnapshot snapshot, RangeLeader leader) => snapshot.RuleOf(snapshot.FindRange(leader.Range) ?? leader.Descriptor)?.Home;
+    private static string? HomeOf(MetaSnapshot snapshot, RangeLeader leader) =>
+        snapshot.RuleOf(snapshot.FindRange(leader.Range) ?? leader.Descriptor)?.Home;
 
     private static long LackedBy(RangeLeader leader, Guid reader) =>
-        Math.Max(0, (long)leader.Replica.AppliedLsn.Value - (long)leader.Peers.FirstOrDefault(peer => peer.Replica.Id == reader).Match.Value);
+        Math.Max(
+            0,
+            (long)leader.Replica.AppliedLsn.Value
+                - (long)leader.Peers.FirstOrDefault(peer => peer.Replica.Id == reader).Match.Value
+        );
 }

@@ -8,19 +8,37 @@ using GrainDb.Interfaces.Regions;
 
 namespace GrainDb.Grains.Nodes;
 
-/// <summary>Shows the regions. It never waits for the meta range, and only briefly for other nodes: operators ask most when a link is cut.</summary>
-internal sealed class RegionViews(NodeOptions node, MetaCache meta, LiveNodes live, HybridLogicalClock clock, IGrainFactory grains, TimeProvider time) : IRegions
+/// <summary>
+/// Shows the regions. It never waits for the meta range, and only briefly for other nodes: operators ask most when a
+/// link is cut.
+/// </summary>
+internal sealed class RegionViews(
+    NodeOptions node,
+    MetaCache meta,
+    LiveNodes live,
+    HybridLogicalClock clock,
+    IGrainFactory grains,
+    TimeProvider time
+) : IRegions
 {
     private static readonly TimeSpan ReportPatience = TimeSpan.FromMilliseconds(700);
 
     public async Task<IReadOnlyList<RegionStatus>> GetRegionsAsync(CancellationToken cancellationToken)
     {
         if (meta.Current is not { } snapshot || !clock.IsSettled)
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} is still starting"));
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} is still starting")
+            );
         var asked = clock.Now();
-        var nodes = snapshot.Ranges.Where(range => range.Readers is not null).SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(StringComparer.Ordinal);
+        var nodes = snapshot
+            .Ranges.Where(range => range.Readers is not null)
+            .SelectMany(range => range.AllReplicas, (_, replica) => replica.Node)
+            .Distinct(StringComparer.Ordinal);
         var reports = await Task.WhenAll(nodes.Where(IsLive).Select(name => ReportAsync(name, cancellationToken)));
-        var byId = reports.SelectMany(replicas => replicas).DistinctBy(report => report.Replica).ToDictionary(report => report.Replica);
+        var byId = reports
+            .SelectMany(replicas => replicas)
+            .DistinctBy(report => report.Replica)
+            .ToDictionary(report => report.Replica);
         return new RegionStatusBuilder(snapshot, byId, asked).Build(node.Name, IsLive);
     }
 
@@ -30,7 +48,9 @@ internal sealed class RegionViews(NodeOptions node, MetaCache meta, LiveNodes li
     {
         try
         {
-            return (await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)).Replicas;
+            return (
+                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)
+            ).Replicas;
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {

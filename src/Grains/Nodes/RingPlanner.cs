@@ -14,13 +14,17 @@ internal static class RingPlanner
     /// <summary>The rings, with what each node really holds beside its share.</summary>
     public static RingView View(MetaSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
     {
-        var held = snapshot.Ranges.SelectMany(range => range.Nodes, (range, name) => (name, range.Id)).ToLookup(place => place.name, place => sizeOf(place.Id));
+        var held = snapshot
+            .Ranges.SelectMany(range => range.Nodes, (range, name) => (name, range.Id))
+            .ToLookup(place => place.name, place => sizeOf(place.Id));
         return new([.. View(snapshot).Regions.Select(WithHoldings)]);
 
         RingRegionView WithHoldings(RingRegionView ring)
         {
-            double allKeys = Math.Max(1, ring.Nodes.Sum(Keys)), allBytes = Math.Max(1, ring.Nodes.Sum(Bytes));
-            NodeHoldings Holdings(RingNodeView node) => new(held[node.Name].Count(), Keys(node), Bytes(node), Keys(node) / allKeys, Bytes(node) / allBytes);
+            double allKeys = Math.Max(1, ring.Nodes.Sum(Keys)),
+                allBytes = Math.Max(1, ring.Nodes.Sum(Bytes));
+            NodeHoldings Holdings(RingNodeView node) =>
+                new(held[node.Name].Count(), Keys(node), Bytes(node), Keys(node) / allKeys, Bytes(node) / allBytes);
             return ring with { Nodes = [.. ring.Nodes.Select(node => node with { Holds = Holdings(node) })] };
         }
 
@@ -35,12 +39,15 @@ internal static class RingPlanner
     /// <returns>The plan, and where it would place the ranges.</returns>
     /// <exception cref="GrainDbException">The change is invalid; the message says why.</exception>
     public static (RingPlanView View, PlacementPlan Placement) Plan(
-        MetaSnapshot snapshot, RingPlanRequest request, Func<RangeId, RangeSize> sizeOf)
+        MetaSnapshot snapshot,
+        RingPlanRequest request,
+        Func<RangeId, RangeSize> sizeOf
+    )
     {
         var after = Apply(snapshot, request);
         var placement = PlacementPlanner.Plan(snapshot, RingPlans.Apply(snapshot, request), spreads: true, sizeOf);
-        var factor = snapshot.KeyspaceRows
-            .Where(row => !row.Keyspace.IsSystem)
+        var factor = snapshot
+            .KeyspaceRows.Where(row => !row.Keyspace.IsSystem)
             .Select(row => row.Keyspace.ReplicationFactor)
             .DefaultIfEmpty(KeyspaceRules.DefaultReplicationFactor)
             .Max();
@@ -57,22 +64,44 @@ internal static class RingPlanner
             [.. placement.Ranges.Where(planned => planned.Moves).SelectMany(Moves)],
             fractions.Count == 1 ? fractions[0].Fractions : Combine(fractions),
             View(snapshot),
-            new([.. after.OrderBy(ring => ring.Key, StringComparer.Ordinal).Select(ring => View(ring.Key, ring.Value, snapshot))]));
+            new([
+                .. after
+                    .OrderBy(ring => ring.Key, StringComparer.Ordinal)
+                    .Select(ring => View(ring.Key, ring.Value, snapshot)),
+            ])
+        );
         var pairs = view.Moves.GroupBy(
             move => (move.From, move.To),
-            (pair, moves) => new PlannedPair(pair.From, pair.To, moves.Count(), moves.Sum(move => move.Keys ?? 0), moves.Sum(move => move.Bytes ?? 0)));
+            (pair, moves) =>
+                new PlannedPair(
+                    pair.From,
+                    pair.To,
+                    moves.Count(),
+                    moves.Sum(move => move.Keys ?? 0),
+                    moves.Sum(move => move.Bytes ?? 0)
+                )
+        );
         return (view with { Pairs = [.. pairs.OrderByDescending(pair => pair.Bytes)] }, placement);
     }
 
     private static RingView View(MetaSnapshot snapshot) =>
-        new([.. snapshot.Rings.OrderBy(ring => ring.Key, StringComparer.Ordinal).Select(ring => View(ring.Key, ring.Value, snapshot))]);
+        new([
+            .. snapshot
+                .Rings.OrderBy(ring => ring.Key, StringComparer.Ordinal)
+                .Select(ring => View(ring.Key, ring.Value, snapshot)),
+        ]);
 
     private static Dictionary<string, HashRing> Apply(MetaSnapshot snapshot, RingPlanRequest request)
     {
-        var unknown = request.Remove.Concat(request.Weights.Keys).FirstOrDefault(name => snapshot.FindNode(name) is null);
+        var unknown = request
+            .Remove.Concat(request.Weights.Keys)
+            .FirstOrDefault(name => snapshot.FindNode(name) is null);
         if (unknown is not null)
             throw Invalid($"there is no node '{unknown}'");
-        if (request.Add.FirstOrDefault(node => snapshot.FindNode(node.Name) is { State: not NodeState.Removed }) is { } existing)
+        if (
+            request.Add.FirstOrDefault(node => snapshot.FindNode(node.Name) is { State: not NodeState.Removed }) is
+            { } existing
+        )
             throw Invalid($"node '{existing.Name}' already exists");
         if (request.Add.Select(node => node.Name).Distinct(StringComparer.Ordinal).Count() != request.Add.Count)
             throw Invalid("add: each node may be named only once");
@@ -84,9 +113,14 @@ internal static class RingPlanner
                 var before = snapshot.Rings.GetValueOrDefault(region) ?? new HashRing(0, []);
                 bool IsHere(string name) => snapshot.FindNode(name)!.Region == region;
                 after[region] = new RingChange(
-                    [.. request.Add.Where(node => node.Region == region).Select(node => new RingNode(node.Name, node.Weight))],
+                    [
+                        .. request
+                            .Add.Where(node => node.Region == region)
+                            .Select(node => new RingNode(node.Name, node.Weight)),
+                    ],
                     [.. request.Remove.Where(IsHere)],
-                    request.Weights.Where(weight => IsHere(weight.Key)).ToDictionary()).ApplyTo(before);
+                    request.Weights.Where(weight => IsHere(weight.Key)).ToDictionary()
+                ).ApplyTo(before);
             }
         }
         catch (InvalidRingException exception)
@@ -94,7 +128,9 @@ internal static class RingPlanner
             throw Invalid(exception.Message);
         }
 
-        return after.Values.All(ring => ring.Nodes.Count == 0) ? throw Invalid("remove: at least one node must stay") : after;
+        return after.Values.All(ring => ring.Nodes.Count == 0)
+            ? throw Invalid("remove: at least one node must stay")
+            : after;
     }
 
     /// <summary>Each replica that moves, with the node that gives it up for it.</summary>
@@ -102,7 +138,13 @@ internal static class RingPlanner
     {
         var (from, to) = (planned.From, planned.To);
         for (var i = 0; i < Math.Max(from.Length, to.Length); i++)
-            yield return new PlannedMove(planned.Range.Id.Value, from.ElementAtOrDefault(i), to.ElementAtOrDefault(i), planned.Size.Keys, planned.Size.Bytes);
+            yield return new PlannedMove(
+                planned.Range.Id.Value,
+                from.ElementAtOrDefault(i),
+                to.ElementAtOrDefault(i),
+                planned.Size.Keys,
+                planned.Size.Bytes
+            );
     }
 
     /// <summary>Combines the regions. Each is a hash space of its own and counts by its weight.</summary>
@@ -114,23 +156,36 @@ internal static class RingPlanner
             regions.Sum(region => region.Fractions.ReplicaSets * region.Weight / total),
             [
                 .. regions
-                    .SelectMany(region => region.Fractions.Flows.Select(flow => flow with { Fraction = flow.Fraction * region.Weight / total }))
+                    .SelectMany(region =>
+                        region.Fractions.Flows.Select(flow =>
+                            flow with
+                            {
+                                Fraction = flow.Fraction * region.Weight / total,
+                            }
+                        )
+                    )
                     .OrderByDescending(flow => flow.Fraction),
-            ]);
+            ]
+        );
     }
 
-    private static RingRegionView View(string region, HashRing ring, MetaSnapshot snapshot) => new(
-        region,
-        ring.Version,
-        ring.VirtualNodesPerUnit,
-        [
-            .. ring.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal).Select(node => new RingNodeView(
-                node.Name,
-                node.Weight,
-                ring.VirtualNodes(node.Name),
-                ring.Share(node.Name),
-                snapshot.FindNode(node.Name)?.State ?? NodeState.Joining)),
-        ]);
+    private static RingRegionView View(string region, HashRing ring, MetaSnapshot snapshot) =>
+        new(
+            region,
+            ring.Version,
+            ring.VirtualNodesPerUnit,
+            [
+                .. ring
+                    .Nodes.OrderBy(node => node.Name, StringComparer.Ordinal)
+                    .Select(node => new RingNodeView(
+                        node.Name,
+                        node.Weight,
+                        ring.VirtualNodes(node.Name),
+                        ring.Share(node.Name),
+                        snapshot.FindNode(node.Name)?.State ?? NodeState.Joining
+                    )),
+            ]
+        );
 
     private static GrainDbException Invalid(string detail) => new(Failure.NotApplied(ErrorCode.InvalidRequest, detail));
 }

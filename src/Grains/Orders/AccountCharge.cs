@@ -21,7 +21,9 @@ internal sealed class AccountCharge : IEffect
         _entry = entry;
         _account = input.Account ?? "";
         _balance = PaymentService.BalanceKey(_account);
-        _problem = !SagaDefinition.IsName(input.Account, OrderLimits.MaxNameLength) ? $"'{input.Account}' is not an account name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
+        _problem =
+            !SagaDefinition.IsName(input.Account, OrderLimits.MaxNameLength)
+                ? $"'{input.Account}' is not an account name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
             : !Money.TryParse(input.Amount, out _amount) ? $"the amount '{input.Amount}' is not {Money.Syntax}"
             : null;
         Rows = _problem is null ? [_balance] : [];
@@ -38,23 +40,34 @@ internal sealed class AccountCharge : IEffect
         if (rows.IsKnown(_balance))
         {
             if (rows.Find(_balance) is null)
-                return new EffectPlan.Reject([PaymentService.Rows.Absent(_balance)], $"there is no account '{_account}'");
+                return new EffectPlan.Reject(
+                    [PaymentService.Rows.Absent(_balance)],
+                    $"there is no account '{_account}'"
+                );
             if (rows.Integer(_balance) is not { } balance)
-                return new EffectPlan.Broken($"the balance of account '{_account}' in {PaymentService.Rows.Name} is not an integer");
+                return new EffectPlan.Broken(
+                    $"the balance of account '{_account}' in {PaymentService.Rows.Name} is not an integer"
+                );
             if (balance < _amount.Hundredths)
-                return new EffectPlan.Reject([PaymentService.Rows.AtMost(_balance, _amount.Hundredths - 1)], $"account '{_account}' has less than {_amount}");
+                return new EffectPlan.Reject(
+                    [PaymentService.Rows.AtMost(_balance, _amount.Hundredths - 1)],
+                    $"account '{_account}' has less than {_amount}"
+                );
         }
 
         return new EffectPlan.Carry(
             [PaymentService.Rows.Exists(_balance), PaymentService.Rows.AtLeast(_balance, _amount.Hundredths)],
             [PaymentService.Rows.Add(_balance, -_amount.Hundredths), PaymentService.Rows.Put(_entry, Entry("charged"))],
-            JsonSerializer.SerializeToElement(Entry("charged"), SagaJson.Options));
+            JsonSerializer.SerializeToElement(Entry("charged"), SagaJson.Options)
+        );
     }
 
-    public EffectPlan Undo(KnownRows rows, JsonElement output) => new EffectPlan.Carry(
-        [],
-        [PaymentService.Rows.Add(_balance, _amount.Hundredths), PaymentService.Rows.Put(_entry, Entry("refunded"))],
-        JsonSerializer.SerializeToElement(Entry("refunded"), SagaJson.Options));
+    public EffectPlan Undo(KnownRows rows, JsonElement output) =>
+        new EffectPlan.Carry(
+            [],
+            [PaymentService.Rows.Add(_balance, _amount.Hundredths), PaymentService.Rows.Put(_entry, Entry("refunded"))],
+            JsonSerializer.SerializeToElement(Entry("refunded"), SagaJson.Options)
+        );
 
     private BookEntry Entry(string status) => new(_account, _amount.ToString(), status);
 

@@ -7,9 +7,11 @@ using GrainDb.Grains.Sagas.Participants;
 namespace GrainDb.Grains.Orders;
 
 /// <summary>
-/// Stock and prices. <c>reserve</c> takes all lines of an order out of stock, or none, and returns what they cost now. <c>release</c> puts them back.
+/// Stock and prices. <c>reserve</c> takes all lines of an order out of stock, or none, and returns what they cost now.
+/// <c>release</c> puts them back.
 /// </summary>
-internal sealed class InventoryService(Participant participant) : OrderService<ReserveInput>(participant, ServiceName, Rows, Reserve, Release)
+internal sealed class InventoryService(Participant participant)
+    : OrderService<ReserveInput>(participant, ServiceName, Rows, Reserve, Release)
 {
     public const string ServiceName = "inventory";
     public const string Reserve = "reserve";

@@ -12,9 +12,16 @@ internal sealed record OrderLine(string? Sku, long Quantity)
     {
         if (lines is null || lines.Count is 0 or > OrderLimits.MaxLines)
             return $"an order has 1 to {OrderLimits.MaxLines} lines";
-        return lines.FirstOrDefault(line => line is null || !SagaDefinition.IsName(line.Sku, OrderLimits.MaxNameLength) || line.Quantity is < 1 or > OrderLimits.MaxQuantity) is { } wrong
-            ? $"a line has an article, 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -, and a quantity, 1 to {OrderLimits.MaxQuantity}; one has '{wrong.Sku}' and {wrong.Quantity}"
-            : lines.Any(line => line is null) ? "a line is null" : null;
+        return lines.FirstOrDefault(line =>
+                line is null
+                || !SagaDefinition.IsName(line.Sku, OrderLimits.MaxNameLength)
+                || line.Quantity is < 1 or > OrderLimits.MaxQuantity
+            )
+                is { } wrong
+                ? $"a line has an article, 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . "
+                    + $"_ -, and a quantity, 1 to {OrderLimits.MaxQuantity}; one has '{wrong.Sku}' and {wrong.Quantity}"
+            : lines.Any(line => line is null) ? "a line is null"
+            : null;
     }
 }
 
@@ -28,8 +35,9 @@ internal sealed record ChargeInput(string? Account, string? Amount);
 internal sealed record ShipInput(string? Order, string? Customer, IReadOnlyList<OrderLine?>? Lines);
 
 /// <summary>
-/// The default inputs of steps, for sagas that were started with an order: <c>{"customer", "lines", "payment": {"account"}}</c>. If the saga's input already
-/// has the form that the service takes, the service gets it unchanged.
+/// The default inputs of steps, for sagas that were started with an order:
+/// <c>{"customer", "lines", "payment": {"account"}}</c>. If the saga's input already has the form that the service
+/// takes, the service gets it unchanged.
 /// </summary>
 internal static class OrderInput
 {
@@ -37,22 +45,38 @@ internal static class OrderInput
         Is(saga.Input, "lines", "lines") ? saga.Input : ToJson(new { lines = Member(saga.Input, "lines") });
 
     /// <summary>
-    /// The amount comes from the reservation. If there are several reservations, there is no amount and the service refuses the charge: the definition must
-    /// then set the input.
+    /// The amount comes from the reservation. If there are several reservations, there is no amount and the service
+    /// refuses the charge: the definition must then set the input.
     /// </summary>
-    public static JsonElement ToCharge(SagaState saga) => Is(saga.Input, "amount", "amount", "account")
-        ? saga.Input
-        : ToJson(new
-        {
-            account = Member(Member(saga.Input, "payment"), "account"),
-            amount = saga.Steps.Where(IsReserved).ToList() is [var reservation] ? Member(reservation.Output, "amount") : null,
-        });
+    public static JsonElement ToCharge(SagaState saga) =>
+        Is(saga.Input, "amount", "amount", "account")
+            ? saga.Input
+            : ToJson(
+                new
+                {
+                    account = Member(Member(saga.Input, "payment"), "account"),
+                    amount = saga.Steps.Where(IsReserved).ToList() is [var reservation]
+                        ? Member(reservation.Output, "amount")
+                        : null,
+                }
+            );
 
-    public static JsonElement ToShip(SagaState saga) => Is(saga.Input, "order", "order", "customer", "lines")
-        ? saga.Input
-        : ToJson(new { order = saga.Id, customer = Member(saga.Input, "customer"), lines = Member(saga.Input, "lines") });
+    public static JsonElement ToShip(SagaState saga) =>
+        Is(saga.Input, "order", "order", "customer", "lines")
+            ? saga.Input
+            : ToJson(
+                new
+                {
+                    order = saga.Id,
+                    customer = Member(saga.Input, "customer"),
+                    lines = Member(saga.Input, "lines"),
+                }
+            );
 
-    /// <summary>Releases up to 1969709 scheduled a reservation without an input with the whole order. Such sagas may still be waiting.</summary>
+    /// <summary>
+    /// Releases up to 1969709 scheduled a reservation without an input with the whole order. Such sagas may still be
+    /// waiting.
+    /// </summary>
     public static JsonElement WithoutOrder(JsonElement input) =>
         Is(input, "lines", "lines", "customer", "payment") ? ToJson(new { lines = Member(input, "lines") }) : input;
 
@@ -70,14 +94,17 @@ internal static class OrderInput
         }
         catch (JsonException exception)
         {
-            problem = $"the input is wrong at {exception.Path ?? "$"}: {JsonProblem.Describe(exception, SagaJson.Options.GetTypeInfo(typeof(T)))}";
+            problem =
+                $"the input is wrong at {exception.Path ?? "$"}: "
+                + $"{JsonProblem.Describe(exception, SagaJson.Options.GetTypeInfo(typeof(T)))}";
         }
 
         return null;
     }
 
     private static bool IsReserved(SagaStepState step) =>
-        step.Step is { Service: InventoryService.ServiceName, Action: InventoryService.Reserve } && step.Output.ValueKind != JsonValueKind.Undefined;
+        step.Step is { Service: InventoryService.ServiceName, Action: InventoryService.Reserve }
+        && step.Output.ValueKind != JsonValueKind.Undefined;
 
     /// <summary>Whether an object has a certain member and no other members than the allowed ones.</summary>
     private static bool Is(JsonElement input, string needed, params ReadOnlySpan<string> allowed)

@@ -6,7 +6,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Grains.Orders;
 
-/// <summary>Registers the parts of a node that process orders, and the HTTP services that the operator configured.</summary>
+/// <summary>
+/// Registers the parts of a node that process orders, and the HTTP services that the operator configured.
+/// </summary>
 internal static class OrderParts
 {
     public static void AddOrders(this IServiceCollection services, SagaHttpOptions http)
@@ -30,7 +32,8 @@ internal static class OrderParts
                 provider.GetRequiredService<HttpCaller>().Invoker,
                 provider.GetRequiredService<HttpCallRecords>(),
                 provider.GetRequiredService<HttpKeyForms>(),
-                provider.GetRequiredService<TimeProvider>()));
+                provider.GetRequiredService<TimeProvider>()
+            ));
         }
     }
 }

@@ -6,7 +6,10 @@ using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Grains.Orders;
 
-/// <summary>Creates or cancels the shipment of an order. An order has at most one shipment; a cancelled one stays visible as a row.</summary>
+/// <summary>
+/// Creates or cancels the shipment of an order. An order has at most one shipment; a cancelled one stays visible as a
+/// row.
+/// </summary>
 internal sealed class OrderShipment : IEffect
 {
     private readonly string _order;
@@ -21,9 +24,15 @@ internal sealed class OrderShipment : IEffect
         _shipment = ShippingService.ShipmentKey(_order);
         _customer = input.Customer;
         _pieces = input.Lines?.Sum(line => Math.Clamp(line?.Quantity ?? 0, 0, OrderLimits.MaxQuantity)) ?? 0;
-        _problem = !SagaId.IsValid(input.Order) ? $"'{input.Order}' is not an order name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
+        _problem = !SagaId.IsValid(input.Order)
+            ? $"'{input.Order}' is not an order name; use 1 to {OrderLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
             : OrderLine.FindProblem(input.Lines)
-            ?? (_pieces > OrderLimits.MaxPiecesPerShipment ? $"the order has {_pieces} pieces; the carrier takes at most {OrderLimits.MaxPiecesPerShipment} in one shipment" : null);
+                ?? (
+                    _pieces > OrderLimits.MaxPiecesPerShipment
+                        ? $"the order has {_pieces} pieces; "
+                            + $"the carrier takes at most {OrderLimits.MaxPiecesPerShipment} in one shipment"
+                        : null
+                );
         Rows = _problem is null ? [_shipment] : [];
     }
 
@@ -36,13 +45,23 @@ internal sealed class OrderShipment : IEffect
         if (_problem is not null)
             return new EffectPlan.Reject([], _problem);
         if (rows.Find(_shipment) is not null)
-            return new EffectPlan.Reject([ShippingService.Rows.Exists(_shipment)], $"order '{_order}' already has a shipment");
-        return new EffectPlan.Carry([ShippingService.Rows.Absent(_shipment)], [ShippingService.Rows.Put(_shipment, Shipment(ShipmentRow.Created))],
-            JsonSerializer.SerializeToElement(Shipment(ShipmentRow.Created), SagaJson.Options));
+            return new EffectPlan.Reject(
+                [ShippingService.Rows.Exists(_shipment)],
+                $"order '{_order}' already has a shipment"
+            );
+        return new EffectPlan.Carry(
+            [ShippingService.Rows.Absent(_shipment)],
+            [ShippingService.Rows.Put(_shipment, Shipment(ShipmentRow.Created))],
+            JsonSerializer.SerializeToElement(Shipment(ShipmentRow.Created), SagaJson.Options)
+        );
     }
 
     public EffectPlan Undo(KnownRows rows, JsonElement output) =>
-        new EffectPlan.Carry([], [ShippingService.Rows.Put(_shipment, Shipment(ShipmentRow.Cancelled))], JsonSerializer.SerializeToElement(Shipment(ShipmentRow.Cancelled), SagaJson.Options));
+        new EffectPlan.Carry(
+            [],
+            [ShippingService.Rows.Put(_shipment, Shipment(ShipmentRow.Cancelled))],
+            JsonSerializer.SerializeToElement(Shipment(ShipmentRow.Cancelled), SagaJson.Options)
+        );
 
     private ShipmentRow Shipment(string status) => new(_order, status, _customer, _pieces);
 }

@@ -6,8 +6,12 @@ using GrainDb.Grains.Sagas.Participants;
 
 namespace GrainDb.Grains.Orders;
 
-/// <summary>Accounts and charges. <c>charge</c> takes an amount from an account, if the balance is high enough; <c>refund</c> returns it.</summary>
-internal sealed class PaymentService(Participant participant) : OrderService<ChargeInput>(participant, ServiceName, Rows, Charge, Refund)
+/// <summary>
+/// Accounts and charges. <c>charge</c> takes an amount from an account, if the balance is high enough; <c>refund</c>
+/// returns it.
+/// </summary>
+internal sealed class PaymentService(Participant participant)
+    : OrderService<ChargeInput>(participant, ServiceName, Rows, Charge, Refund)
 {
     public const string ServiceName = "payment";
     public const string Charge = "charge";
@@ -20,5 +24,6 @@ internal sealed class PaymentService(Participant participant) : OrderService<Cha
 
     public override JsonElement InputOf(SagaState saga) => OrderInput.ToCharge(saga);
 
-    protected override IEffect EffectOf(SagaCall call, ChargeInput input) => new AccountCharge($"charge/{call.Saga}/{call.Step}", input);
+    protected override IEffect EffectOf(SagaCall call, ChargeInput input) =>
+        new AccountCharge($"charge/{call.Saga}/{call.Step}", input);
 }

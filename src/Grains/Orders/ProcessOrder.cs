@@ -4,8 +4,8 @@ using GrainDb.Engine.Sagas;
 namespace GrainDb.Grains.Orders;
 
 /// <summary>
-/// The built-in saga definition <c>process_order</c>. The saga's id is the order's. To change the definition, add a version; the API then starts orders with
-/// it.
+/// The built-in saga definition <c>process_order</c>. The saga's id is the order's. To change the definition, add a
+/// version; the API then starts orders with it.
 /// </summary>
 internal static class ProcessOrder
 {
@@ -16,20 +16,57 @@ internal static class ProcessOrder
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(10);
 
-    public static SagaDefinition Definition { get; } = new(
-        DefinitionName,
-        Version: 1,
-        [
-            Step(ReserveInventory, InventoryService.ServiceName, InventoryService.Reserve, InventoryService.Release, SagaStepKind.Compensatable, """{"lines":"$.input.lines"}"""),
-            Step(
-                ChargePayment, PaymentService.ServiceName, PaymentService.Charge, PaymentService.Refund, SagaStepKind.Compensatable,
-                """{"account":"$.input.payment.account","amount":"$.steps.reserve_inventory.amount"}"""),
-            Step(
-                CreateShipment, ShippingService.ServiceName, ShippingService.Create, ShippingService.Cancel, SagaStepKind.Pivot,
-                """{"order":"$.id","customer":"$.input.customer","lines":"$.input.lines"}"""),
-        ],
-        Deadline: null);
+    public static SagaDefinition Definition { get; } =
+        new(
+            DefinitionName,
+            Version: 1,
+            [
+                Step(
+                    ReserveInventory,
+                    InventoryService.ServiceName,
+                    InventoryService.Reserve,
+                    InventoryService.Release,
+                    SagaStepKind.Compensatable,
+                    """{"lines":"$.input.lines"}"""
+                ),
+                Step(
+                    ChargePayment,
+                    PaymentService.ServiceName,
+                    PaymentService.Charge,
+                    PaymentService.Refund,
+                    SagaStepKind.Compensatable,
+                    """{"account":"$.input.payment.account","amount":"$.steps.reserve_inventory.amount"}"""
+                ),
+                Step(
+                    CreateShipment,
+                    ShippingService.ServiceName,
+                    ShippingService.Create,
+                    ShippingService.Cancel,
+                    SagaStepKind.Pivot,
+                    """{"order":"$.id","customer":"$.input.customer","lines":"$.input.lines"}"""
+                ),
+            ],
+            Deadline: null
+        );
 
-    private static SagaStep Step(string name, string service, string action, string compensation, SagaStepKind kind, string input) =>
-        new(name, service, action, compensation, kind, Group: null, StepTimeout, SagaRetry.Default, WaitFor: null, JsonSerializer.Deserialize<JsonElement>(input));
+    private static SagaStep Step(
+        string name,
+        string service,
+        string action,
+        string compensation,
+        SagaStepKind kind,
+        string input
+    ) =>
+        new(
+            name,
+            service,
+            action,
+            compensation,
+            kind,
+            Group: null,
+            StepTimeout,
+            SagaRetry.Default,
+            WaitFor: null,
+            JsonSerializer.Deserialize<JsonElement>(input)
+        );
 }

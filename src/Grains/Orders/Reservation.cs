@@ -18,7 +18,13 @@ internal sealed class Reservation : IEffect
     {
         _problem = OrderLine.FindProblem(lines);
         _quantities = _problem is null
-            ? [.. lines!.GroupBy(line => line!.Sku!, StringComparer.Ordinal).Select(line => (line.Key, line.Sum(part => part!.Quantity))).OrderBy(line => line.Key, StringComparer.Ordinal)]
+            ?
+            [
+                .. lines!
+                    .GroupBy(line => line!.Sku!, StringComparer.Ordinal)
+                    .Select(line => (line.Key, line.Sum(part => part!.Quantity)))
+                    .OrderBy(line => line.Key, StringComparer.Ordinal),
+            ]
             : [];
         Needed = [.. _quantities.Select(taking => InventoryService.PriceKey(taking.Sku))];
         Rows = [.. Needed, .. _quantities.Select(taking => InventoryService.StockKey(taking.Sku))];
@@ -43,9 +49,14 @@ internal sealed class Reservation : IEffect
             if (rows.Find(price) is null)
                 return new EffectPlan.Reject([unchanged], $"there is no article '{sku}'");
             if (rows.Integer(price) is not { } hundredths || (rows.IsKnown(stock) && rows.Integer(stock) is null))
-                return new EffectPlan.Broken($"the rows of article '{sku}' in {InventoryService.Rows.Name} are not integers");
+                return new EffectPlan.Broken(
+                    $"the rows of article '{sku}' in {InventoryService.Rows.Name} are not integers"
+                );
             if (rows.IsKnown(stock) && rows.Integer(stock) < quantity)
-                return new EffectPlan.Reject([InventoryService.Rows.AtMost(stock, quantity - 1)], $"article '{sku}' is out of stock: {quantity} ordered, {rows.Integer(stock)} available");
+                return new EffectPlan.Reject(
+                    [InventoryService.Rows.AtMost(stock, quantity - 1)],
+                    $"article '{sku}' is out of stock: {quantity} ordered, {rows.Integer(stock)} available"
+                );
             checks.Add(unchanged);
             checks.Add(InventoryService.Rows.AtLeast(stock, quantity));
             writes.Add(InventoryService.Rows.Add(stock, -quantity));
@@ -55,11 +66,26 @@ internal sealed class Reservation : IEffect
 
         return sum > Money.MaxHundredths
             ? new EffectPlan.Reject(checks, $"the order costs more than {new Money(Money.MaxHundredths)}")
-            : new EffectPlan.Carry(checks, writes, JsonSerializer.SerializeToElement(new Reserved(new Money((long)sum).ToString(), lines), SagaJson.Options));
+            : new EffectPlan.Carry(
+                checks,
+                writes,
+                JsonSerializer.SerializeToElement(
+                    new Reserved(new Money((long)sum).ToString(), lines),
+                    SagaJson.Options
+                )
+            );
     }
 
     public EffectPlan Undo(KnownRows rows, JsonElement output) =>
-        new EffectPlan.Carry([], [.. _quantities.Select(taking => InventoryService.Rows.Add(InventoryService.StockKey(taking.Sku), taking.Quantity))], default);
+        new EffectPlan.Carry(
+            [],
+            [
+                .. _quantities.Select(taking =>
+                    InventoryService.Rows.Add(InventoryService.StockKey(taking.Sku), taking.Quantity)
+                ),
+            ],
+            default
+        );
 
     private sealed record ReservedLine(string Sku, long Quantity, string Price);
 

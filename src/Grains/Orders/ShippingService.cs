@@ -6,8 +6,11 @@ using GrainDb.Grains.Sagas.Participants;
 
 namespace GrainDb.Grains.Orders;
 
-/// <summary>Shipments. <c>create</c> creates the shipment of an order, if the carrier takes it; <c>cancel</c> cancels it.</summary>
-internal sealed class ShippingService(Participant participant) : OrderService<ShipInput>(participant, ServiceName, Rows, Create, Cancel)
+/// <summary>
+/// Shipments. <c>create</c> creates the shipment of an order, if the carrier takes it; <c>cancel</c> cancels it.
+/// </summary>
+internal sealed class ShippingService(Participant participant)
+    : OrderService<ShipInput>(participant, ServiceName, Rows, Create, Cancel)
 {
     public const string ServiceName = "shipping";
     public const string Create = "create";

@@ -7,15 +7,23 @@ namespace GrainDb.Grains.Placement;
 /// <param name="Silo">Its silo while it answers on its link; null while it does not.</param>
 internal readonly record struct FarNode(string Region, SiloAddress? Silo);
 
-/// <summary>The nodes of other regions, as their links show them. They are in no membership table of this node. Empty if the database has one Orleans cluster.</summary>
+/// <summary>
+/// The nodes of other regions, as their links show them. They are in no membership table of this node. Empty if the
+/// database has one Orleans cluster.
+/// </summary>
 internal sealed class FarNodes
 {
-    private ImmutableDictionary<string, FarNode> _all = ImmutableDictionary.Create<string, FarNode>(StringComparer.Ordinal);
+    private ImmutableDictionary<string, FarNode> _all = ImmutableDictionary.Create<string, FarNode>(
+        StringComparer.Ordinal
+    );
 
     /// <summary>By name. The instance is replaced with each change.</summary>
     public ImmutableDictionary<string, FarNode> All => Volatile.Read(ref _all);
 
-    /// <summary>Whether each link has had its first chance. Before that, a region that does not answer is only not connected yet.</summary>
+    /// <summary>
+    /// Whether each link has had its first chance. Before that, a region that does not answer is only not connected
+    /// yet.
+    /// </summary>
     public bool IsSettled
     {
         get => Volatile.Read(ref field);

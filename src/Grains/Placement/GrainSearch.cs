@@ -8,12 +8,23 @@ using Orleans.Runtime.GrainDirectory;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Finds the activation of a saga or a transaction without the grain directory, whose part on a silent node answers nothing until that node is declared dead.
-/// It asks the nodes, and puts what it finds into the directory's cache. Orleans looks there first, so the next call goes straight to the activation.
+/// Finds the activation of a saga or a transaction without the grain directory, whose part on a silent node answers
+/// nothing until that node is declared dead. It asks the nodes, and puts what it finds into the directory's cache.
+/// Orleans looks there first, so the next call goes straight to the activation.
 /// </summary>
-internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDirectoryCache cache, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time)
+internal sealed class GrainSearch(
+    LiveNodes live,
+    SilentNodes silent,
+    IGrainDirectoryCache cache,
+    IClusterMembershipService membership,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
-    /// <summary>How long a call that is on the right way waits before it checks again. A cut between two nodes can last, and many calls wait on purpose.</summary>
+    /// <summary>
+    /// How long a call that is on the right way waits before it checks again. A cut between two nodes can last, and
+    /// many calls wait on purpose.
+    /// </summary>
     private static readonly TimeSpan PauseBetweenChecks = TimeSpan.FromSeconds(1);
 
     /// <summary>Orleans makes a cache that nobody else can reach, unless there is one among the services.</summary>
@@ -22,7 +33,10 @@ internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDire
         services.TryAddSingleton(provider =>
         {
             var options = provider.GetRequiredService<IOptions<GrainDirectoryOptions>>().Value;
-            return GrainDirectoryCacheFactory.CreateGrainDirectoryCache(provider, new GrainDirectoryOptions { CacheSize = options.CacheSize, MaximumCacheTTL = options.MaximumCacheTTL });
+            return GrainDirectoryCacheFactory.CreateGrainDirectoryCache(
+                provider,
+                new GrainDirectoryOptions { CacheSize = options.CacheSize, MaximumCacheTTL = options.MaximumCacheTTL }
+            );
         });
         services.AddSingleton<GrainSearch>();
     }
@@ -30,14 +44,21 @@ internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDire
     /// <summary>Whether a call to the grain is sent without asking the directory.</summary>
     public bool IsCached(GrainId grain) => cache.LookUp(grain, out _, out _);
 
-    /// <summary>Sends a call that has no effect, and waits until it is answered or a suspected node may keep it from that. Returns true for the latter.</summary>
+    /// <summary>
+    /// Sends a call that has no effect, and waits until it is answered or a suspected node may keep it from that.
+    /// Returns true for the latter.
+    /// </summary>
     public async Task<bool> IsHeldUpAsync(Task probe)
     {
         probe.Ignore();
-        return await silent.MayHoldUpAsync(probe) || (!probe.IsCompletedSuccessfully && silent.IsAnySuspected); // a killed node refuses at once
+        // A killed node refuses at once.
+        return await silent.MayHoldUpAsync(probe) || (!probe.IsCompletedSuccessfully && silent.IsAnySuspected);
     }
 
-    /// <summary>Waits until a call ends. While a suspected node may hold it up, checks that it went the right way; returns false if not.</summary>
+    /// <summary>
+    /// Waits until a call ends. While a suspected node may hold it up, checks that it went the right way; returns false
+    /// if not.
+    /// </summary>
     public async Task<bool> WatchAsync(Task call, Func<Task<bool>> isOnRightWay)
     {
         call.Ignore();
@@ -46,7 +67,10 @@ internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDire
             var checking = isOnRightWay();
             if (await Task.WhenAny(call, checking) != call && !await checking)
                 return false;
-            await call.WaitAsync(PauseBetweenChecks, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await call.WaitAsync(PauseBetweenChecks, time)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
         }
 
         return true;
@@ -60,14 +84,24 @@ internal sealed class GrainSearch(LiveNodes live, SilentNodes silent, IGrainDire
         if (await FirstAsync(has) is not { } node || live.FindNear(node) is not { } silo)
             return false;
         var version = membership.CurrentSnapshot.Version;
-        cache.AddOrUpdate(new GrainAddress { GrainId = grain, SiloAddress = silo, MembershipVersion = version }, (int)version.Value);
+        cache.AddOrUpdate(
+            new GrainAddress
+            {
+                GrainId = grain,
+                SiloAddress = silo,
+                MembershipVersion = version,
+            },
+            (int)version.Value
+        );
         return true;
     }
 
     /// <summary>The first node of this Orleans cluster that says yes; null if all said no or did not answer.</summary>
     public async Task<string?> FirstAsync(Func<string, INodeGrain, Task<bool>> ask)
     {
-        await foreach (var answer in Task.WhenEach(live.Names().Where(name => !live.IsFar(name)).Select(AskAsync).ToList()))
+        await foreach (
+            var answer in Task.WhenEach(live.Names().Where(name => !live.IsFar(name)).Select(AskAsync).ToList())
+        )
         {
             if (await answer is { } node)
                 return node;

@@ -1,6 +1,8 @@
 namespace GrainDb.Grains.Placement;
 
-/// <summary>Names of grain types that placement tells apart. They are in the grain directory: never reuse one.</summary>
+/// <summary>
+/// Names of grain types that placement tells apart. They are in the grain directory: never reuse one.
+/// </summary>
 internal static class GrainTypes
 {
     public const string Range = "graindb-range";

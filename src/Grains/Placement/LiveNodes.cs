@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// The nodes that are up, by their stable names: those that the membership table holds active, and those of other regions that answer on their links.
-/// Asked for every call between nodes, so each snapshot is looked through once.
+/// The nodes that are up, by their stable names: those that the membership table holds active, and those of other
+/// regions that answer on their links. Asked for every call between nodes, so each snapshot is looked through once.
 /// </summary>
 internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? far = null)
 {
@@ -14,13 +14,18 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     private volatile View? _view;
     private volatile FrozenSet<string> _wrongClocks = FrozenSet<string>.Empty;
 
-    /// <summary>The silo of a node; null when it is not active. Of two active ones (a fast restart) the younger.</summary>
+    /// <summary>
+    /// The silo of a node; null when it is not active. Of two active ones (a fast restart) the younger.
+    /// </summary>
     public SiloAddress? Find(string node) => Current().Silos.GetValueOrDefault(node);
 
     /// <summary>All active nodes.</summary>
     public IReadOnlyList<string> Names() => Current().Silos.Keys;
 
-    /// <summary>The silo of a node of this Orleans cluster; null when it is not active, or in another region. Only such a silo can be named to Orleans.</summary>
+    /// <summary>
+    /// The silo of a node of this Orleans cluster; null when it is not active, or in another region. Only such a silo
+    /// can be named to Orleans.
+    /// </summary>
     public SiloAddress? FindNear(string node) => IsFar(node) ? null : Find(node);
 
     /// <summary>Whether a node is in the Orleans cluster of another region, up or not.</summary>
@@ -37,33 +42,53 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
 
     /// <summary>The region of a node if no node of that region answers; otherwise null.</summary>
     public string? UnreachableRegionOf(string node) =>
-        Current() is { Unreachable.Count: > 0 } view && view.Far.TryGetValue(node, out var found) && view.Unreachable.Contains(found.Region) ? found.Region : null;
+        Current() is { Unreachable.Count: > 0 } view
+        && view.Far.TryGetValue(node, out var found)
+        && view.Unreachable.Contains(found.Region)
+            ? found.Region
+            : null;
 
     /// <summary>Whether this node has just started, and still makes its first connections to other regions.</summary>
     public bool IsConnecting => HasFarNodes && !far!.IsSettled;
 
-    /// <summary>Names the unreachable regions of a strong range if they leave it no majority here; otherwise null.</summary>
+    /// <summary>
+    /// Names the unreachable regions of a strong range if they leave it no majority here; otherwise null.
+    /// </summary>
     public string? FindCutOff(RangeDescriptor range)
     {
         if (UnreachableRegions.Count == 0)
             return null;
         var regions = range.Nodes.Select(UnreachableRegionOf).OfType<string>().ToList();
-        return regions.Count * 2 >= range.Replicas.Length ? string.Join(" and ", regions.Distinct(StringComparer.Ordinal)) : null;
+        return regions.Count * 2 >= range.Replicas.Length
+            ? string.Join(" and ", regions.Distinct(StringComparer.Ordinal))
+            : null;
     }
 
-    /// <summary>Returns a live node through which a grain of a region can be called; null if the region is in this Orleans cluster.</summary>
+    /// <summary>
+    /// Returns a live node through which a grain of a region can be called; null if the region is in this Orleans
+    /// cluster.
+    /// </summary>
     /// <exception cref="PlacementUnavailableException">No node of the region answers.</exception>
     public string? EntranceTo(string region, GrainId grain)
     {
         var view = Current();
         if (view.Unreachable.Contains(region))
             throw PlacementUnavailableException.OfRegion(region);
-        var nodes = view.Far.Where(node => node.Value.Region == region && node.Value.Silo is not null).Select(node => node.Key).OrderByDescending(CanLead).ToList();
-        return nodes.Count == 0 ? null : nodes[(int)(grain.GetUniformHashCode() % (uint)Math.Max(1, nodes.Count(CanLead)))];
+        var nodes = view
+            .Far.Where(node => node.Value.Region == region && node.Value.Silo is not null)
+            .Select(node => node.Key)
+            .OrderByDescending(CanLead)
+            .ToList();
+        return nodes.Count == 0
+            ? null
+            : nodes[(int)(grain.GetUniformHashCode() % (uint)Math.Max(1, nodes.Count(CanLead)))];
     }
 
-    /// <summary>Reads the membership table now: a node that became active a moment ago may not be known here yet.</summary>
-    public async Task RefreshAsync(CancellationToken cancellationToken) => await membership.Refresh(default, cancellationToken);
+    /// <summary>
+    /// Reads the membership table now: a node that became active a moment ago may not be known here yet.
+    /// </summary>
+    public async Task RefreshAsync(CancellationToken cancellationToken) =>
+        await membership.Refresh(default, cancellationToken);
 
     /// <summary>Whether this process's own silo is active.</summary>
     public bool IsActive(SiloAddress silo) =>
@@ -77,8 +102,9 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     }
 
     /// <summary>
-    /// A node said that it is about to stop. It stays active for a moment, and calls that reach it then are dropped: whoever hands it a leadership back makes writes of unknown outcome.
-    /// The same name with another silo is the node after its restart.
+    /// A node said that it is about to stop. It stays active for a moment, and calls that reach it then are dropped:
+    /// whoever hands it a leadership back makes writes of unknown outcome. The same name with another silo is the node
+    /// after its restart.
     /// </summary>
     public void NoteStopping(string node)
     {
@@ -87,12 +113,17 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     }
 
     /// <summary>Whether a node is active, is not about to stop, and its clock is right.</summary>
-    public bool CanLead(string node) => Find(node) is { } silo && !HasWrongClock(node) && !(_stopping.TryGetValue(node, out var stopping) && stopping.Equals(silo));
+    public bool CanLead(string node) =>
+        Find(node) is { } silo
+        && !HasWrongClock(node)
+        && !(_stopping.TryGetValue(node, out var stopping) && stopping.Equals(silo));
 
     /// <summary>Whether a node's wall clock is off.</summary>
     public bool HasWrongClock(string node) => _wrongClocks.Contains(node);
 
-    /// <summary>Of the nodes of a range, in its order, the first that can lead; where none can, the first that is active.</summary>
+    /// <summary>
+    /// Of the nodes of a range, in its order, the first that can lead; where none can, the first that is active.
+    /// </summary>
     public string? FirstToLead(IEnumerable<string> nodes)
     {
         string? active = null;
@@ -112,17 +143,37 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
         if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot) && ReferenceEquals(view.Others, others))
             return view;
 
-        var silos = snapshot.Members.Values
-            .Where(member => member.Status == SiloStatus.Active)
+        var silos = snapshot
+            .Members.Values.Where(member => member.Status == SiloStatus.Active)
             .GroupBy(member => member.Name, StringComparer.Ordinal)
-            .ToDictionary(named => named.Key, named => named.MaxBy(silo => silo.SiloAddress.Generation)!.SiloAddress, StringComparer.Ordinal);
-        var elsewhere = (others?.Where(node => !silos.ContainsKey(node.Key)) ?? []).ToFrozenDictionary(StringComparer.Ordinal);
+            .ToDictionary(
+                named => named.Key,
+                named => named.MaxBy(silo => silo.SiloAddress.Generation)!.SiloAddress,
+                StringComparer.Ordinal
+            );
+        var elsewhere = (others?.Where(node => !silos.ContainsKey(node.Key)) ?? []).ToFrozenDictionary(
+            StringComparer.Ordinal
+        );
         foreach (var (name, node) in elsewhere.Where(node => node.Value.Silo is not null))
             silos[name] = node.Silo!;
-        var unreachable = elsewhere.Values.GroupBy(node => node.Region, StringComparer.Ordinal).Where(region => region.All(node => node.Silo is null)).Select(region => region.Key);
-        return _view = new View(snapshot, others, silos.ToFrozenDictionary(StringComparer.Ordinal), elsewhere, unreachable.ToFrozenSet(StringComparer.Ordinal));
+        var unreachable = elsewhere
+            .Values.GroupBy(node => node.Region, StringComparer.Ordinal)
+            .Where(region => region.All(node => node.Silo is null))
+            .Select(region => region.Key);
+        return _view = new View(
+            snapshot,
+            others,
+            silos.ToFrozenDictionary(StringComparer.Ordinal),
+            elsewhere,
+            unreachable.ToFrozenSet(StringComparer.Ordinal)
+        );
     }
 
     private sealed record View(
-        ClusterMembershipSnapshot Snapshot, object? Others, FrozenDictionary<string, SiloAddress> Silos, FrozenDictionary<string, FarNode> Far, FrozenSet<string> Unreachable);
+        ClusterMembershipSnapshot Snapshot,
+        object? Others,
+        FrozenDictionary<string, SiloAddress> Silos,
+        FrozenDictionary<string, FarNode> Far,
+        FrozenSet<string> Unreachable
+    );
 }

@@ -3,9 +3,10 @@ using Orleans.GrainDirectory;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Where grains are that cannot be anywhere else: on the node that their key names. Nothing has to be asked or remembered for that. The cluster's directory
-/// keeps its entries on its silos, so that a silo that does not answer would take the whereabouts of other nodes' replicas along, and with
-/// them the quorum that is to replace it, until it is declared dead.
+/// Where grains are that cannot be anywhere else: on the node that their key names. Nothing has to be asked or
+/// remembered for that. The cluster's directory keeps its entries on its silos, so that a silo that does not answer
+/// would take the whereabouts of other nodes' replicas along, and with them the quorum that is to replace it, until it
+/// is declared dead.
 /// </summary>
 internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
 {
@@ -26,7 +27,9 @@ internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
             return key;
         if (grain.Type == StandInType)
             return StandInKey.Parse(key).Node;
-        return grain.Type == ReplicaType || grain.Type == LeaderType || grain.Type == EventualReplicaType ? ReplicaKey.Parse(key).Node : null;
+        return grain.Type == ReplicaType || grain.Type == LeaderType || grain.Type == EventualReplicaType
+            ? ReplicaKey.Parse(key).Node
+            : null;
     }
 
     public Task<GrainAddress?> Lookup(GrainId grainId) => Task.FromResult(Find(grainId));
@@ -34,7 +37,8 @@ internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
     /// <summary>Whoever is activated is in the right place, or refuses to be activated.</summary>
     public Task<GrainAddress?> Register(GrainAddress address) => Task.FromResult<GrainAddress?>(address);
 
-    public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress) => Task.FromResult<GrainAddress?>(address);
+    public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress) =>
+        Task.FromResult<GrainAddress?>(address);
 
     public Task Unregister(GrainAddress address) => Task.CompletedTask;
 
@@ -46,7 +50,12 @@ internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
         try
         {
             return NodeOf(grain) is { } node && nodes.Find(node) is { } silo
-                ? new GrainAddress { GrainId = grain, SiloAddress = silo, ActivationId = ActivationId.GetDeterministic(grain) }
+                ? new GrainAddress
+                {
+                    GrainId = grain,
+                    SiloAddress = silo,
+                    ActivationId = ActivationId.GetDeterministic(grain),
+                }
                 : null;
         }
         catch (FormatException)

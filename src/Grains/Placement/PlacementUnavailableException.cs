@@ -8,11 +8,15 @@ public sealed class PlacementUnavailableException(string message) : Exception(me
     [Id(0)]
     public bool IsRegionUnreachable { get; private init; }
 
-    /// <summary>Whether the grain has a live node that this Orleans cluster cannot use. That lasts a moment, as when a range moves to another region.</summary>
+    /// <summary>
+    /// Whether the grain has a live node that this Orleans cluster cannot use. That lasts a moment, as when a range
+    /// moves to another region.
+    /// </summary>
     [Id(1)]
     public bool IsElsewhere { get; private init; }
 
     internal static PlacementUnavailableException Elsewhere(string message) => new(message) { IsElsewhere = true };
 
-    internal static PlacementUnavailableException OfRegion(string region) => new($"no node of region {region} answers") { IsRegionUnreachable = true };
+    internal static PlacementUnavailableException OfRegion(string region) =>
+        new($"no node of region {region} answers") { IsRegionUnreachable = true };
 }

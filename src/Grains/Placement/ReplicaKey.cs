@@ -14,7 +14,10 @@ internal readonly record struct ReplicaKey(RangeId Range, string Node)
     public static ReplicaKey Parse(string key)
     {
         var at = key.IndexOf(Separator, StringComparison.Ordinal);
-        return at > 0 && at + 1 < key.Length && long.TryParse(key.AsSpan(0, at), NumberStyles.None, CultureInfo.InvariantCulture, out var range)
+        return
+            at > 0
+            && at + 1 < key.Length
+            && long.TryParse(key.AsSpan(0, at), NumberStyles.None, CultureInfo.InvariantCulture, out var range)
             ? new(new RangeId(range), key[(at + 1)..])
             : throw new FormatException($"'{key}' is not RANGE{Separator}NODE");
     }

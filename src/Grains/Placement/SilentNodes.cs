@@ -8,15 +8,25 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Tells which nodes of this Orleans cluster do not answer, seconds before they are declared dead, so that requests need not wait for them. It may be wrong, so
-/// no safety rule may depend on it. Silence is counted in rounds, not in time: a node that stood still itself does not blame the others.
+/// Tells which nodes of this Orleans cluster do not answer, seconds before they are declared dead, so that requests
+/// need not wait for them. It may be wrong, so no safety rule may depend on it. Silence is counted in rounds, not in
+/// time: a node that stood still itself does not blame the others.
 /// </summary>
-internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactory grains, TimeProvider time, ILogger<SilentNodes> logger) : BackgroundLoop
+internal sealed class SilentNodes(
+    NodeOptions node,
+    LiveNodes live,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<SilentNodes> logger
+) : BackgroundLoop
 {
     /// <summary>Rounds without an answer after which requests go around a node, where that ends nothing.</summary>
     private const int RoundsUntilSuspected = 2;
 
-    /// <summary>Rounds without an answer after which requests do without a node. If it is silent for all, its ranges have new leaders by then.</summary>
+    /// <summary>
+    /// Rounds without an answer after which requests do without a node. If it is silent for all, its ranges have new
+    /// leaders by then.
+    /// </summary>
     private const int RoundsUntilSilent = 5;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(250);
@@ -27,7 +37,8 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
     // The silos that owe an answer, and for how many rounds.
     private ImmutableDictionary<SiloAddress, int> _missed = [];
 
-    // Completes with the next round in which a node is suspected. A token, because many calls wait for it, and most end before.
+    // Completes with the next round in which a node is suspected. A token, because many calls wait for it, and most end
+    // before.
     private volatile CancellationTokenSource _alarm = new();
 
     public bool IsAnySuspected => Volatile.Read(ref _missed).Values.Any(missed => missed >= RoundsUntilSuspected);
@@ -36,7 +47,8 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
 
     public bool IsSuspected(string name) => MissedBy(name) >= RoundsUntilSuspected;
 
-    public bool IsSuspected(SiloAddress silo) => Volatile.Read(ref _missed).GetValueOrDefault(silo) >= RoundsUntilSuspected;
+    public bool IsSuspected(SiloAddress silo) =>
+        Volatile.Read(ref _missed).GetValueOrDefault(silo) >= RoundsUntilSuspected;
 
     public bool IsSilent(string name) => MissedBy(name) >= RoundsUntilSilent;
 
@@ -55,7 +67,10 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
         return false;
     }
 
-    /// <summary>Waits until a call to a node ends, however it does. Returns false if the node is silent before; the call may still reach it.</summary>
+    /// <summary>
+    /// Waits until a call to a node ends, however it does. Returns false if the node is silent before; the call may
+    /// still reach it.
+    /// </summary>
     public Task<bool> EndsBeforeSilenceAsync(string name, Task call) => EndsBeforeAsync(name, RoundsUntilSilent, call);
 
     /// <summary>Waits for the answer to a call to a node.</summary>
@@ -71,7 +86,11 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
         var pings = new Dictionary<SiloAddress, Task>();
         while (true)
         {
-            var others = live.Names().Where(name => name != node.Name).Select(name => (Name: name, Silo: live.FindNear(name))).Where(other => other.Silo is not null).ToList();
+            var others = live.Names()
+                .Where(name => name != node.Name)
+                .Select(name => (Name: name, Silo: live.FindNear(name)))
+                .Where(other => other.Silo is not null)
+                .ToList();
             foreach (var gone in pings.Keys.Except(others.Select(other => other.Silo!)).ToList())
             {
                 pings.Remove(gone);
@@ -91,12 +110,16 @@ internal sealed class SilentNodes(NodeOptions node, LiveNodes live, IGrainFactor
         }
     }
 
-    private static ConfiguredTaskAwaitable Quietly(Task task) => task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    private static ConfiguredTaskAwaitable Quietly(Task task) =>
+        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-    private int MissedBy(string name) => live.Find(name) is { } silo ? Volatile.Read(ref _missed).GetValueOrDefault(silo) : 0;
+    private int MissedBy(string name) =>
+        live.Find(name) is { } silo ? Volatile.Read(ref _missed).GetValueOrDefault(silo) : 0;
 
     private async Task<T> UnlessAsync<T>(string name, int rounds, Task<T> call) =>
-        await EndsBeforeAsync(name, rounds, call) ? await call : throw new TimeoutException($"node {name} does not answer");
+        await EndsBeforeAsync(name, rounds, call)
+            ? await call
+            : throw new TimeoutException($"node {name} does not answer");
 
     private async Task<bool> EndsBeforeAsync(string name, int rounds, Task call)
     {

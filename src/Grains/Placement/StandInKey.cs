@@ -8,9 +8,10 @@ internal readonly record struct StandInKey(string Saga, string Node)
     private const char Separator = '@';
 
     /// <exception cref="FormatException">It is no such key.</exception>
-    public static StandInKey Parse(string key) => key.Split(Separator, 2) is [{ Length: > 0 } saga, { Length: > 0 } node]
-        ? new(saga, node)
-        : throw new FormatException($"'{key}' is not SAGA{Separator}NODE");
+    public static StandInKey Parse(string key) =>
+        key.Split(Separator, 2) is [{ Length: > 0 } saga, { Length: > 0 } node]
+            ? new(saga, node)
+            : throw new FormatException($"'{key}' is not SAGA{Separator}NODE");
 
     public GrainId ToGrainId() => GrainId.Create(GrainTypes.SagaStandIn, $"{Saga}{Separator}{Node}");
 }

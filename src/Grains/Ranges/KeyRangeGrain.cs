@@ -13,8 +13,9 @@ using Orleans.Runtime.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// The virtual owner of a range: campaigns for leadership on the node's replica, and hands every call to the <see cref="RangeLeader"/>.
-/// Stays until it is deposed or the range is idle (maintenance decides, since callers on the node do not come through here).
+/// The virtual owner of a range: campaigns for leadership on the node's replica, and hands every call to the
+/// <see cref="RangeLeader"/>. Stays until it is deposed or the range is idle (maintenance decides, since callers on the
+/// node do not come through here).
 /// </summary>
 [RingPlacement]
 [GrainType(GrainTypes.Range)]
@@ -22,11 +23,20 @@ namespace GrainDb.Grains.Ranges;
 [KeepAlive]
 [Immovable]
 internal sealed class KeyRangeGrain(
-    NodeOptions node, ReplicaHost host, LeaderCampaign campaign, LeaderRoutes routes, GarbageCollection garbage, LiveNodes live) : LeaderOperations, IKeyRangeGrain
+    NodeOptions node,
+    ReplicaHost host,
+    LeaderCampaign campaign,
+    LeaderRoutes routes,
+    GarbageCollection garbage,
+    LiveNodes live
+) : LeaderOperations, IKeyRangeGrain
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Before the range is tried on another node: long enough that nodes of which none can lead do not keep each other busy.</summary>
+    /// <summary>
+    /// Before the range is tried on another node: long enough that nodes of which none can lead do not keep each other
+    /// busy.
+    /// </summary>
     private static readonly TimeSpan MoveAfter = TimeSpan.FromMilliseconds(100);
 
     private Task _campaigning = Task.CompletedTask;
@@ -36,7 +46,10 @@ internal sealed class KeyRangeGrain(
 
     private RangeId Range => new(this.GetPrimaryKeyLong());
 
-    /// <summary>Activation does not wait for the election: calls that queue behind it could not be told that nothing was proposed.</summary>
+    /// <summary>
+    /// Activation does not wait for the election: calls that queue behind it could not be told that nothing was
+    /// proposed.
+    /// </summary>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _campaigning = CampaignAsync();
@@ -70,7 +83,12 @@ internal sealed class KeyRangeGrain(
         if (await FindLeaderAsync() is null)
             throw new GrainDbException(WhyNoLeader());
         return (host.FindSlot(Range)?.Checkpoints is { } checkpoints ? await checkpoints.NowAsync() : null)
-            ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"no checkpoint of range {Range} was written; the node's log says why"));
+            ?? throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"no checkpoint of range {Range} was written; the node's log says why"
+                )
+            );
     }
 
     public async Task<Timestamp> CollectGarbageAsync() =>
@@ -84,25 +102,43 @@ internal sealed class KeyRangeGrain(
     }
 
     protected override async Task WaitForElectionAsync() =>
-        await _campaigning.WaitAsync(ElectionPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await _campaigning
+            .WaitAsync(ElectionPatience)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-    protected override Failure WhyNoLeader() => _failure ?? Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} is electing its leader");
+    protected override Failure WhyNoLeader() =>
+        _failure ?? Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} is electing its leader");
 
-    /// <summary>Campaigns for leadership; where that fails, the range moves on after a moment in which callers learn why.</summary>
+    /// <summary>
+    /// Campaigns for leadership; where that fails, the range moves on after a moment in which callers learn why.
+    /// </summary>
     private async Task CampaignAsync()
     {
         var result = await campaign.RunAsync(Range, GrainContext);
         (_leader, _failure, _suggestedLeader) = (result.Leader, result.Failure, result.SuggestedLeader);
         if (_leader is not null)
             return;
-        var heir = result.Descriptor is { } descriptor ? (_suggestedLeader is { } suggested && live.Find(suggested) is not null ? suggested : NextNode(descriptor)) : null;
+        var heir = result.Descriptor is { } descriptor
+            ? (_suggestedLeader is { } suggested && live.Find(suggested) is not null ? suggested : NextNode(descriptor))
+            : null;
         if (heir is not null && live.IsFar(heir))
-            routes.On(Range, heir).StandAsync().Ignore(); // no activation moves to the Orleans cluster of another region
+            // No activation moves to the Orleans cluster of another region.
+            routes.On(Range, heir).StandAsync().Ignore();
         var next = heir is null ? null : live.FindNear(heir);
-        this.RegisterGrainTimer(_ => { Leave(next); return Task.CompletedTask; }, next is null ? RetryAfter : MoveAfter, Timeout.InfiniteTimeSpan);
+        this.RegisterGrainTimer(
+            _ =>
+            {
+                Leave(next);
+                return Task.CompletedTask;
+            },
+            next is null ? RetryAfter : MoveAfter,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
-    /// <summary>The live node that comes after this one in the range's order, around its end; null when there is no other.</summary>
+    /// <summary>
+    /// The live node that comes after this one in the range's order, around its end; null when there is no other.
+    /// </summary>
     private string? NextNode(RangeDescriptor descriptor)
     {
         var nodes = descriptor.Nodes.ToList();
@@ -111,7 +147,8 @@ internal sealed class KeyRangeGrain(
     }
 
     /// <summary>
-    /// A grain whose range is on other nodes must migrate. If it only ended, the next caller that has its old place cached would activate it here again.
+    /// A grain whose range is on other nodes must migrate. If it only ended, the next caller that has its old place
+    /// cached would activate it here again.
     /// </summary>
     private void Leave(SiloAddress? next)
     {

@@ -12,47 +12,103 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// The data operations as this node offers them: keyspace and key give the range, the range gives its leader. A leader on this
-/// node is asked directly first; everything else, and every second attempt, goes through <see cref="RangeCalls"/>.
+/// The data operations as this node offers them: keyspace and key give the range, the range gives its leader. A leader
+/// on this node is asked directly first; everything else, and every second attempt, goes through
+/// <see cref="RangeCalls"/>.
 /// </summary>
 internal sealed class KeyValueStore(
-    NodeOptions node, MetaCache meta, MetaRequests requests, LocalRanges local, RangeCalls calls, ReadRouting routing, FailoverFence failovers, HybridLogicalClock clock, TimeProvider time)
-    : IKeyValueStore
+    NodeOptions node,
+    MetaCache meta,
+    MetaRequests requests,
+    LocalRanges local,
+    RangeCalls calls,
+    ReadRouting routing,
+    FailoverFence failovers,
+    HybridLogicalClock clock,
+    TimeProvider time
+) : IKeyValueStore
 {
-    public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<WriteResult> WriteAsync(
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var fence = new WriteFence(meta);
         if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
             return WriteResult.Failed(refused);
         var budget = new TimeBudget(time, timeout);
         var view = meta.Current;
-        if (TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader) && !IsSystem(keyspace) && options.Level != WriteLevel.Regions)
+        if (
+            TryRoute(keyspace, write.Key, out var range, out var routingKey, out var leader)
+            && !IsSystem(keyspace)
+            && options.Level != WriteLevel.Regions
+        )
         {
             // The only replica has no successor that could be asked.
-            var attempts = new WriteAttempts(range.Replicas.Length > 1 ? meta.NewWriteId() : WriteId.None, HasKey: options.Idempotency is not null);
+            var attempts = new WriteAttempts(
+                range.Replicas.Length > 1 ? meta.NewWriteId() : WriteId.None,
+                HasKey: options.Idempotency is not null
+            );
             WriteResult result;
             try
             {
-                result = await WithinAsync(leader.WriteAsync(RequestOf(write, options, range, routingKey, attempts, budget)), timeout, cancellationToken);
+                result = await WithinAsync(
+                    leader.WriteAsync(RequestOf(write, options, range, routingKey, attempts, budget)),
+                    timeout,
+                    cancellationToken
+                );
             }
             catch (TimeoutException)
             {
-                return WriteResult.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, "not durable in time; the write may still happen"));
+                return WriteResult.Failed(
+                    Failure.Unknown(ErrorCode.OutcomeUnknown, "not durable in time; the write may still happen")
+                );
             }
 
             if (result.Failure is not { Retryable: true, Code: not ErrorCode.Overloaded })
-                return fence.Confirm(attempts.Settle(result, out attempts) ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken));
+                return fence.Confirm(
+                    attempts.Settle(result, out attempts)
+                        ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken)
+                );
         }
 
         // Another node may just have added the readers.
-        if (options.Level == WriteLevel.Regions && view is not null && Route(view, keyspace, write.Key, out var known, out _) is null && CheckRegions(view, known!, options.Regions) is not null)
+        if (
+            options.Level == WriteLevel.Regions
+            && view is not null
+            && Route(view, keyspace, write.Key, out var known, out _) is null
+            && CheckRegions(view, known!, options.Regions) is not null
+        )
             await requests.TryRefreshAsync(budget.Left / 2, cancellationToken);
-        return fence.Confirm(await SendAsync(keyspace, write, options, new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null), view, budget, cancellationToken));
+        return fence.Confirm(
+            await SendAsync(
+                keyspace,
+                write,
+                options,
+                new WriteAttempts(meta.NewWriteId(), HasKey: options.Idempotency is not null),
+                view,
+                budget,
+                cancellationToken
+            )
+        );
     }
 
-    /// <summary>Sends a write to whoever leads. A repetition never goes to a later keyspace of the same name, which does not know the earlier attempts.</summary>
+    /// <summary>
+    /// Sends a write to whoever leads. A repetition never goes to a later keyspace of the same name, which does not
+    /// know the earlier attempts.
+    /// </summary>
     private async ValueTask<WriteResult> SendAsync(
-        string keyspace, KeyWrite write, WriteOptions options, WriteAttempts attempts, MetaSnapshot? firstView, TimeBudget budget, CancellationToken cancellationToken)
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        WriteAttempts attempts,
+        MetaSnapshot? firstView,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         return Seen(await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken));
 
@@ -61,12 +117,21 @@ internal sealed class KeyValueStore(
             if (Route(snapshot, keyspace, write.Key, out var range, out var routingKey) is { } failure)
                 return new(WriteResult.Failed(failure));
             if (IsSystem(keyspace))
-                return new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only to clients")));
-            if (options.Level == WriteLevel.Regions && CheckRegions(snapshot, range!, options.Regions) is { } impossible)
+                return new(
+                    WriteResult.Failed(
+                        Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only to clients")
+                    )
+                );
+            if (
+                options.Level == WriteLevel.Regions
+                && CheckRegions(snapshot, range!, options.Regions) is { } impossible
+            )
                 return new(WriteResult.Failed(impossible));
             if (sent.Unanswered is null)
                 firstView = snapshot;
-            else if (firstView?.FindActive(keyspace)?.Keyspace.CreatedAt != snapshot.FindActive(keyspace)!.Keyspace.CreatedAt)
+            else if (
+                firstView?.FindActive(keyspace)?.Keyspace.CreatedAt != snapshot.FindActive(keyspace)!.Keyspace.CreatedAt
+            )
                 return new(WriteResult.Failed(NoKeyspace(keyspace)));
             return calls.Leader(range!.Id).WriteAsync(RequestOf(write, options, range, routingKey, sent, budget));
         }
@@ -80,10 +145,21 @@ internal sealed class KeyValueStore(
         var most = rule is null ? 1 : voting.Append(rule.Home).Union(rule.Readers, StringComparer.Ordinal).Count();
         return wanted >= 1 && wanted <= most
             ? null
-            : Failure.NotApplied(ErrorCode.InvalidRequest, $"regions={wanted}: keyspace '{range.Keyspace}' keeps this key in {most} region(s); ask for 1 to {most}, or add readers");
+            : Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"regions={wanted}: keyspace '{range.Keyspace}' keeps this key in {most} region(s); "
+                    + $"ask for 1 to {most}, or add readers"
+            );
     }
 
-    private static RangeWrite RequestOf(KeyWrite write, WriteOptions options, RangeDescriptor range, ReadOnlyMemory<byte> routingKey, WriteAttempts attempts, TimeBudget budget) =>
+    private static RangeWrite RequestOf(
+        KeyWrite write,
+        WriteOptions options,
+        RangeDescriptor range,
+        ReadOnlyMemory<byte> routingKey,
+        WriteAttempts attempts,
+        TimeBudget budget
+    ) =>
         new([write with { Key = routingKey }], range.Generation)
         {
             Level = options is { Level: WriteLevel.Regions, Regions: 1 } ? WriteLevel.Quorum : options.Level,
@@ -100,35 +176,53 @@ internal sealed class KeyValueStore(
         Timestamp asOf,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         if (KeyLimits.Check(key) is { } invalid)
             return ReadResult.Failed(invalid);
         consistency = ReadRouting.For(asOf, consistency);
 
         // A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.
-        if (TryRoute(keyspace, key, out var range, out var routingKey, out var leader) && leader.TryRead(RequestOf(range, routingKey)) is { } atOnce)
+        if (
+            TryRoute(keyspace, key, out var range, out var routingKey, out var leader)
+            && leader.TryRead(RequestOf(range, routingKey)) is { } atOnce
+        )
             return atOnce;
 
-        // What waits or goes elsewhere does not do so in a thread that serves sockets, where the API leaves reads of a key.
+        // What waits or goes elsewhere does not do so in a thread that serves sockets, where the API leaves reads of a
+        // key.
         if (!Thread.CurrentThread.IsThreadPoolThread)
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return await calls.RunAsync(
-            snapshot => Route(snapshot, keyspace, key, out var found, out var routed) is { } failure
-                ? new(ReadResult.Failed(failure))
-                : routing.ReadAsync(found!, RequestOf(found!, routed)),
+            snapshot =>
+                Route(snapshot, keyspace, key, out var found, out var routed) is { } failure
+                    ? new(ReadResult.Failed(failure))
+                    : routing.ReadAsync(found!, RequestOf(found!, routed)),
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
 
-        RangeRead RequestOf(RangeDescriptor range, ReadOnlyMemory<byte> key) => new(key, asOf, range.Generation) { Consistency = consistency };
+        RangeRead RequestOf(RangeDescriptor range, ReadOnlyMemory<byte> key) =>
+            new(key, asOf, range.Generation) { Consistency = consistency };
     }
 
-    public ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken) =>
-        HistoryAsync(keyspace, key, HistoryQuery.First, timeout, cancellationToken);
+    public ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => HistoryAsync(keyspace, key, HistoryQuery.First, timeout, cancellationToken);
 
-    public ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, HistoryQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    public ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        HistoryQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         return KeyLimits.Check(key) is { } invalid
             ? new(HistoryResult.Failed(invalid))
@@ -140,33 +234,52 @@ internal sealed class KeyValueStore(
                 return HistoryResult.Failed(failure);
             if (snapshot.FindActive(keyspace) is { Keyspace: var found } && IsOfEarlierKeyspace(found, query.Before))
                 return HistoryResult.Failed(EarlierKeyspace(found));
-            var result = await calls.Leader(range!.Id).HistoryAsync(new RangeHistory(routingKey, range.Generation) { Before = query.Before, Limit = query.Limit });
+            var result = await calls
+                .Leader(range!.Id)
+                .HistoryAsync(
+                    new RangeHistory(routingKey, range.Generation) { Before = query.Before, Limit = query.Limit }
+                );
             return KnowsPages(result) ? result
                 : result.Versions.Count < KeyLimits.MaxHistoryVersions ? query.CutFrom(result)
                 : HistoryResult.Failed(OnlyTheNewest);
         }
 
-        bool KnowsPages(HistoryResult result) => result.Versions.Count <= query.Limit && (query.Before.IsZero || result.Versions.All(version => version.Version < query.Before));
+        bool KnowsPages(HistoryResult result) =>
+            result.Versions.Count <= query.Limit
+            && (query.Before.IsZero || result.Versions.All(version => version.Version < query.Before));
     }
 
-    public ValueTask<ScanResult> ScanAsync(string keyspace, ScanQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
-        // What the session has seen may come from a node whose clock is ahead: a scan that names its own present must lie above it.
+        // What the session has seen may come from a node whose clock is ahead: a scan that names its own present must
+        // lie above it.
         clock.TryReceive(consistency.Seen);
         return calls.RunAsync(
-            snapshot => snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
-                : (FamilyFailure(map) ?? failovers.WhyLost(snapshot, map, query.AsOf)) is { } failure ? new(ScanResult.Failed(failure))
-                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, consistency)
-                : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf) ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
+            snapshot =>
+                snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
+                : (FamilyFailure(map) ?? failovers.WhyLost(snapshot, map, query.AsOf)) is { } failure
+                    ? new(ScanResult.Failed(failure))
+                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
+                    ? ScanRestoredAsync(map, query, consistency)
+                : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
+                    ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
                 : new ScanPlan(map, query, consistency, clock, node.Name).RunAsync(routing),
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <summary>
-    /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume keys end with the timestamp of this one's creation.
+    /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume
+    /// keys end with the timestamp of this one's creation.
     /// </summary>
     private async ValueTask<ScanResult> ScanRestoredAsync(KeyspaceMap map, ScanQuery query, ReadConsistency consistency)
     {
@@ -174,13 +287,32 @@ internal sealed class KeyValueStore(
         BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);
         if (query.ResumeKey is { } resume && !resume.AsSpan().EndsWith(mark))
             return ScanResult.Failed(EarlierKeyspace(map.Keyspace));
-        var page = await new ScanPlan(map, query with { ResumeKey = query.ResumeKey?[..^mark.Length] }, consistency, clock, node.Name).RunAsync(routing);
+        var page = await new ScanPlan(
+            map,
+            query with
+            {
+                ResumeKey = query.ResumeKey?[..^mark.Length],
+            },
+            consistency,
+            clock,
+            node.Name
+        ).RunAsync(routing);
         return page.ResumeKey is { } next ? page with { ResumeKey = [.. next, .. mark] } : page;
     }
 
-    private bool TryRoute(string keyspace, ReadOnlyMemory<byte> key, out RangeDescriptor range, out ReadOnlyMemory<byte> routingKey, out RangeLeader leader)
+    private bool TryRoute(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        out RangeDescriptor range,
+        out ReadOnlyMemory<byte> routingKey,
+        out RangeLeader leader
+    )
     {
-        if (meta.Current is { } snapshot && Route(snapshot, keyspace, key, out var found, out routingKey) is null && local.Find(found!.Id) is { } here)
+        if (
+            meta.Current is { } snapshot
+            && Route(snapshot, keyspace, key, out var found, out routingKey) is null
+            && local.Find(found!.Id) is { } here
+        )
         {
             range = found;
             leader = here;
@@ -193,7 +325,13 @@ internal sealed class KeyValueStore(
         return false;
     }
 
-    private static Failure? Route(MetaSnapshot snapshot, string keyspace, ReadOnlyMemory<byte> key, out RangeDescriptor? range, out ReadOnlyMemory<byte> routingKey)
+    private static Failure? Route(
+        MetaSnapshot snapshot,
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        out RangeDescriptor? range,
+        out ReadOnlyMemory<byte> routingKey
+    )
     {
         if (snapshot.FindActive(keyspace) is not { } map)
         {
@@ -214,26 +352,47 @@ internal sealed class KeyValueStore(
         return null;
     }
 
-    private static Failure? FamilyFailure(KeyspaceMap map) => map.Keyspace.Family == KeyspaceFamily.Strong
-        ? null
-        : Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{map.Keyspace.Name}' is eventual: it offers single keys, and no scans, history, snapshots, transactions or change feeds");
+    private static Failure? FamilyFailure(KeyspaceMap map) =>
+        map.Keyspace.Family == KeyspaceFamily.Strong
+            ? null
+            : Failure.NotApplied(
+                ErrorCode.UnsupportedForFamily,
+                $"keyspace '{map.Keyspace.Name}' is eventual: it offers single keys, and no scans, "
+                    + "history, snapshots, transactions or change feeds"
+            );
 
-    /// <summary>Whether a page ended in a keyspace that was deleted since, and whose name this one has now. Pages of restored history continue.</summary>
-    private static bool IsOfEarlierKeyspace(KeyspaceDescriptor keyspace, Timestamp page) => page > keyspace.RestoredTo && page < keyspace.CreatedAt;
+    /// <summary>
+    /// Whether a page ended in a keyspace that was deleted since, and whose name this one has now. Pages of restored
+    /// history continue.
+    /// </summary>
+    private static bool IsOfEarlierKeyspace(KeyspaceDescriptor keyspace, Timestamp page) =>
+        page > keyspace.RestoredTo && page < keyspace.CreatedAt;
 
     private static Failure EarlierKeyspace(KeyspaceDescriptor keyspace) =>
-        Failure.NotApplied(ErrorCode.SnapshotTooOld, $"keyspace '{keyspace.Name}' was deleted and created again: what the cursor continues is gone") with { GcThreshold = keyspace.CreatedAt };
+        Failure.NotApplied(
+            ErrorCode.SnapshotTooOld,
+            $"keyspace '{keyspace.Name}' was deleted and created again: what the cursor continues is gone"
+        ) with
+        {
+            GcThreshold = keyspace.CreatedAt,
+        };
 
-    /// <summary>Leaders of earlier versions answer with all versions that they may, whatever page is asked for.</summary>
+    /// <summary>
+    /// Leaders of earlier versions answer with all versions that they may, whatever page is asked for.
+    /// </summary>
     private static Failure OnlyTheNewest =>
-        Failure.NotApplied(ErrorCode.Unavailable, $"the leader is of an earlier version, which gives the newest {KeyLimits.MaxHistoryVersions} versions only; upgrade its node");
+        Failure.NotApplied(
+            ErrorCode.Unavailable,
+            "the leader is of an earlier version, "
+                + $"which gives the newest {KeyLimits.MaxHistoryVersions} versions only; upgrade its node"
+        );
 
     private static Failure NoKeyspace(string keyspace) =>
         Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
 
     /// <summary>
-    /// A commit on another node lifts this node's clock, so that a scan that begins here afterwards begins above it. A commit
-    /// from a clock too far ahead is not followed; <c>ClockWatch</c> handles wrong clocks.
+    /// A commit on another node lifts this node's clock, so that a scan that begins here afterwards begins above it. A
+    /// commit from a clock too far ahead is not followed; <c>ClockWatch</c> handles wrong clocks.
     /// </summary>
     private WriteResult Seen(WriteResult result)
     {

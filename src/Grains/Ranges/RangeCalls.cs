@@ -11,24 +11,30 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Calls the leader of a range, in process where it is local, and tries again inside the deadline where that is safe: a read
-/// always, a write when its failure says that nothing was proposed and a newer route or a moment may help. A plain write is also repeated after an attempt
-/// without an answer, if the range knows it by its id or its idempotency key. Transactions repeat their steps themselves.
+/// Calls the leader of a range, in process where it is local, and tries again inside the deadline where that is safe: a
+/// read always, a write when its failure says that nothing was proposed and a newer route or a moment may help. A plain
+/// write is also repeated after an attempt without an answer, if the range knows it by its id or its idempotency key.
+/// Transactions repeat their steps themselves.
 /// </summary>
 internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvider time, ILogger<RangeCalls> logger)
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
 
     /// <summary>
-    /// How long to keep trying while no live node can be asked. One such failure is normal: the leader's node has just stopped, and another one soon leads.
+    /// How long to keep trying while no live node can be asked. One such failure is normal: the leader's node has just
+    /// stopped, and another one soon leads.
     /// </summary>
     private static readonly TimeSpan PatienceWithoutNode = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A retry wants a newer map, and does not depend on it: the range may be led again while the meta range is not.</summary>
+    /// <summary>
+    /// A retry wants a newer map, and does not depend on it: the range may be led again while the meta range is not.
+    /// </summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The leader of a range, by the way that is best now. Within an attempt.</summary>
-    /// <exception cref="GrainDbException">Nothing can be asked at this moment; another attempt may find somebody.</exception>
+    /// <exception cref="GrainDbException">
+    /// Nothing can be asked at this moment; another attempt may find somebody.
+    /// </exception>
     public IKeyRange Leader(RangeId range) => routes.Find(range, meta.Find(range));
 
     /// <summary>Runs a plain write until its outcome is certain, it cannot be repeated, or the time is up.</summary>
@@ -37,13 +43,26 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// <param name="budget">Of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     public async ValueTask<WriteResult> WriteAsync(
-        WriteAttempts attempts, Func<MetaSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt, TimeBudget budget, CancellationToken cancellationToken)
+        WriteAttempts attempts,
+        Func<MetaSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         for (var failed = 1; ; failed++)
         {
-            if (attempts.Unanswered is { } unanswered && !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken))
+            if (
+                attempts.Unanswered is { } unanswered
+                && !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken)
+            )
                 return WriteResult.Failed(unanswered);
-            var result = await RunAsync(snapshot => attempt(snapshot, attempts), isWrite: true, waitsForLeader: true, budget.Left, cancellationToken);
+            var result = await RunAsync(
+                snapshot => attempt(snapshot, attempts),
+                isWrite: true,
+                waitsForLeader: true,
+                budget.Left,
+                cancellationToken
+            );
             if (attempts.Settle(result, out attempts) is { } settled)
                 return settled;
         }
@@ -60,7 +79,8 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         bool isWrite,
         bool waitsForLeader,
         TimeSpan timeout,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
         where TResult : IFailable<TResult>?
     {
         var budget = new TimeBudget(time, timeout);
@@ -77,11 +97,17 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                     return result;
                 if (found.Code == ErrorCode.KeyspaceNotFound && !refreshed)
                 {
-                    // The view may be older than the keyspace: look once, at the cost of one small read of the meta range.
+                    // The view may be older than the keyspace: look once, at the cost of one small read of the meta
+                    // range.
                     refreshed = await meta.TryRefreshAsync(budget.Left, cancellationToken);
                     if (refreshed)
                         continue;
-                    found = meta.WhyCutOff ?? Failure.NotApplied(ErrorCode.Unavailable, $"{found.Detail} in this node's view, which may be outdated, and the meta range does not answer");
+                    found = meta.WhyCutOff
+                        ?? Failure.NotApplied(
+                            ErrorCode.Unavailable,
+                            $"{found.Detail} in this node's view, which may be outdated, "
+                                + "and the meta range does not answer"
+                        );
                 }
 
                 failure = found;
@@ -97,19 +123,27 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 {
                     ReplicaHostLog.Unexpected(logger, exception);
                     if (routes.IsLeaving)
-                        return TResult.Failed(failure with { Code = isWrite ? ErrorCode.OutcomeUnknown : ErrorCode.Unavailable, Detail = "this node is stopping" });
+                        return TResult.Failed(
+                            failure with
+                            {
+                                Code = isWrite ? ErrorCode.OutcomeUnknown : ErrorCode.Unavailable,
+                                Detail = "this node is stopping",
+                            }
+                        );
                 }
 
                 nobody = exception is PlacementUnavailableException { IsElsewhere: false };
             }
 
-            // Only what certainly did not happen is tried again, and only while there is time for it. That a node is down is known
-            // soon, and a caller who waits for its return helps nobody.
+            // Only what certainly did not happen is tried again, and only while there is time for it. That a node is
+            // down is known soon, and a caller who waits for its return helps nobody.
             if (!IsWorthAnother(failure, waitsForLeader))
                 return TResult.Failed(failure);
             withoutNodeSince = nobody ? withoutNodeSince ?? time.GetTimestamp() : null;
-            if ((withoutNodeSince is { } since && time.GetElapsedTime(since) > PatienceWithoutNode)
-                || !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken))
+            if (
+                (withoutNodeSince is { } since && time.GetElapsedTime(since) > PatienceWithoutNode)
+                || !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken)
+            )
                 return TResult.Failed(Final(failure));
             await meta.TryRefreshAsync(budget.AtMost(RefreshPatience), cancellationToken);
             if (budget.IsOver)
@@ -120,7 +154,8 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     private async ValueTask<TResult> AttemptAsync<TResult>(
         Func<MetaSnapshot, ValueTask<TResult>> attempt,
         TimeSpan left,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         if (meta.Current is not { } snapshot)
             snapshot = await FetchAsync(left, cancellationToken);
@@ -139,23 +174,42 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         }
         catch (Exception exception) when (exception is not (OperationCanceledException or GrainDbException))
         {
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"the meta range cannot be read: {exception.Message}"));
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.Unavailable, $"the meta range cannot be read: {exception.Message}")
+            );
         }
     }
 
     private static bool IsWorthAnother(Failure failure, bool waitsForLeader) =>
-        failure.Outcome == Outcome.NotApplied && (failure.Code == ErrorCode.RangeMoved || (waitsForLeader && failure.Code == ErrorCode.Unavailable));
+        failure.Outcome == Outcome.NotApplied
+        && (failure.Code == ErrorCode.RangeMoved || (waitsForLeader && failure.Code == ErrorCode.Unavailable));
 
     /// <summary>What an attempt that ended in an exception means.</summary>
-    private static Failure Translate(Exception exception, bool isWrite) => (exception as GrainDbException)?.Failure
-        ?? GrainCalls.ToFailure(exception, isWrite
-            ? Failure.Unknown(ErrorCode.OutcomeUnknown, "the leader did not answer in time; the write may have happened")
-            : Failure.NotApplied(ErrorCode.Unavailable, "the leader did not answer in time"))
-        ?? (isWrite
-            ? Failure.Unknown(ErrorCode.Internal, "an unexpected error; the write may have happened")
-            : Failure.NotApplied(ErrorCode.Internal, "an unexpected error"));
+    private static Failure Translate(Exception exception, bool isWrite) =>
+        (exception as GrainDbException)?.Failure
+        ?? GrainCalls.ToFailure(
+            exception,
+            isWrite
+                ? Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    "the leader did not answer in time; the write may have happened"
+                )
+                : Failure.NotApplied(ErrorCode.Unavailable, "the leader did not answer in time")
+        )
+        ?? (
+            isWrite
+                ? Failure.Unknown(ErrorCode.Internal, "an unexpected error; the write may have happened")
+                : Failure.NotApplied(ErrorCode.Internal, "an unexpected error")
+        );
 
-    private static Failure Final(Failure failure) => failure.Code == ErrorCode.RangeMoved
-        ? Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with { RetryAfter = TimeSpan.FromSeconds(1) }
-        : failure with { RetryAfter = failure.RetryAfter ?? TimeSpan.FromSeconds(1) };
+    private static Failure Final(Failure failure) =>
+        failure.Code == ErrorCode.RangeMoved
+            ? Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with
+            {
+                RetryAfter = TimeSpan.FromSeconds(1),
+            }
+            : failure with
+            {
+                RetryAfter = failure.RetryAfter ?? TimeSpan.FromSeconds(1),
+            };
 }

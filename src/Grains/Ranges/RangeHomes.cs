@@ -15,6 +15,8 @@ internal sealed class RangeHomes(MetaCache meta, LiveNodes live, LocalRanges loc
         var id = new RangeId(grain.GetIntegerKey());
         if (local.Find(id) is not null || meta.Find(id) is not { } range)
             return null;
-        return live.FindCutOff(range) is { } region ? throw PlacementUnavailableException.OfRegion(region) : live.FirstToLead(range.Nodes);
+        return live.FindCutOff(range) is { } region
+            ? throw PlacementUnavailableException.OfRegion(region)
+            : live.FirstToLead(range.Nodes);
     }
 }

@@ -14,9 +14,10 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Splits ranges that are led here: (1) a row of the meta range names the new range; (2) each node with a voter makes an unfilled replica of it; (3) the
-/// leader logs the split, and leads no more; (4) both ranges get their rows, and are led again. Each node fills its new replica by itself (<see
-/// cref="SplitFilling"/>). If the leader dies, the next one goes on from the row and the log.
+/// Splits ranges that are led here: (1) a row of the meta range names the new range; (2) each node with a voter makes
+/// an unfilled replica of it; (3) the leader logs the split, and leads no more; (4) both ranges get their rows, and are
+/// led again. Each node fills its new replica by itself (<see cref="SplitFilling"/>). If the leader dies, the next one
+/// goes on from the row and the log.
 /// </summary>
 internal sealed class RangeSplits(
     NodeOptions node,
@@ -27,7 +28,8 @@ internal sealed class RangeSplits(
     LeaderHandover handover,
     IGrainFactory grains,
     TimeProvider time,
-    ILogger<RangeSplits> logger)
+    ILogger<RangeSplits> logger
+)
 {
     /// <summary>How long all voters may take to have everything before the leader logs the split.</summary>
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(5);
@@ -48,14 +50,22 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.Unavailable, $"range {leader.Range} is being split");
         try
         {
-            key ??= await Task.Run(leader.FindMiddle, cancellationToken) ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
+            key ??= await Task.Run(leader.FindMiddle, cancellationToken)
+                ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
             while (true)
             {
                 var snapshot = await requests.RefreshAsync(cancellationToken);
                 var range = Check(snapshot, leader, key);
                 var split = SplitRow.Plan(snapshot, range, key, leader.Configuration.Voters, leader.Epoch);
                 var changed = snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + 1 };
-                if (await requests.TryChangeAsync(snapshot, changed, [MetaChange.Put(MetaRows.SplitKey(range.Id), split)], cancellationToken))
+                if (
+                    await requests.TryChangeAsync(
+                        snapshot,
+                        changed,
+                        [MetaChange.Put(MetaRows.SplitKey(range.Id), split)],
+                        cancellationToken
+                    )
+                )
                     return await CarryOutAsync(leader, split, cancellationToken);
             }
         }
@@ -72,7 +82,10 @@ internal sealed class RangeSplits(
             return null;
         if (snapshot.FindSplitInto(leader.Range) is { IsDivided: true } done)
             return stopping => RunAsync(leader.Range, () => catalog.FinishAsync(done, stopping), stopping);
-        return snapshot.FindSplit(leader.Range) is { IsDivided: false } && leader.HasSettledVoters && !_splitting.ContainsKey(leader.Range)
+        return
+            snapshot.FindSplit(leader.Range) is { IsDivided: false }
+            && leader.HasSettledVoters
+            && !_splitting.ContainsKey(leader.Range)
             ? stopping => RunAsync(leader.Range, () => GoOnAsync(leader, stopping), stopping)
             : null;
     }
@@ -83,7 +96,8 @@ internal sealed class RangeSplits(
         {
             await work();
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
             RangeSplitsLog.NotSplit(logger, range, exception.Message);
         }
@@ -107,14 +121,23 @@ internal sealed class RangeSplits(
 
     private static RangeDescriptor Check(MetaSnapshot snapshot, RangeLeader leader, byte[] key)
     {
-        if (snapshot.FindRange(leader.Range) is not { } range || snapshot.FindActive(range.Keyspace) is not { Keyspace: var keyspace })
+        if (
+            snapshot.FindRange(leader.Range) is not { } range
+            || snapshot.FindActive(range.Keyspace) is not { Keyspace: var keyspace }
+        )
             throw Failed(ErrorCode.RangeNotFound, $"there is no range {leader.Range}");
         if (keyspace.IsSystem)
-            throw Failed(ErrorCode.Forbidden, $"range {range.Id} belongs to keyspace '{keyspace.Name}', whose ranges are not split");
+            throw Failed(
+                ErrorCode.Forbidden,
+                $"range {range.Id} belongs to keyspace '{keyspace.Name}', whose ranges are not split"
+            );
         if (!range.Contains(key) || key.AsSpan().SequenceEqual(range.Start))
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");
         if (!snapshot.AllNodesKnow(NodeRow.SplitsRanges))
-            throw Failed(ErrorCode.Unavailable, "a node runs an earlier version, which does not know ranges that were split; upgrade it first");
+            throw Failed(
+                ErrorCode.Unavailable,
+                "a node runs an earlier version, which does not know ranges that were split; upgrade it first"
+            );
         if (snapshot.FindSplit(range.Id) is not null || snapshot.FindSplitInto(range.Id) is not null)
             throw Failed(ErrorCode.Unavailable, $"range {range.Id} has just been split; try again in a moment");
         if (snapshot.FindMove(range.Id) is { IsReached: false } || !leader.HasSettledVoters)
@@ -122,7 +145,11 @@ internal sealed class RangeSplits(
         return range;
     }
 
-    private async Task<RangeDescriptor> CarryOutAsync(RangeLeader leader, SplitRow split, CancellationToken cancellationToken)
+    private async Task<RangeDescriptor> CarryOutAsync(
+        RangeLeader leader,
+        SplitRow split,
+        CancellationToken cancellationToken
+    )
     {
         RangeSplitsLog.Splitting(logger, split.Range, split.New.Id);
         try
@@ -135,7 +162,11 @@ internal sealed class RangeSplits(
             throw;
         }
 
-        var failure = await leader.SplitAsync(split.New.Start, split.New.Id, new RangeConfiguration(split.New.Replicas, []));
+        var failure = await leader.SplitAsync(
+            split.New.Start,
+            split.New.Id,
+            new RangeConfiguration(split.New.Replicas, [])
+        );
         if (failure is { Outcome: Outcome.NotApplied })
         {
             // A leader that has ended leaves the decision to the next one.
@@ -153,23 +184,35 @@ internal sealed class RangeSplits(
         return failure is null ? split.New : throw new GrainDbException(failure);
     }
 
-    /// <summary>Makes one attempt even after a cancellation, as <see cref="TryDivideAsync"/> does. The token ends only the waiting for an election.</summary>
-    private Task GiveUpAsync(SplitRow split, CancellationToken cancellationToken) => requests.RepeatAsync(() => catalog.GiveUpAsync(split, CancellationToken.None), cancellationToken);
+    /// <summary>
+    /// Makes one attempt even after a cancellation, as <see cref="TryDivideAsync"/> does. The token ends only the
+    /// waiting for an election.
+    /// </summary>
+    private Task GiveUpAsync(SplitRow split, CancellationToken cancellationToken) =>
+        requests.RepeatAsync(() => catalog.GiveUpAsync(split, CancellationToken.None), cancellationToken);
 
     private async Task<Failure?> TryDivideAsync(SplitRow split, CancellationToken cancellationToken)
     {
         try
         {
-            await requests.RepeatAsync(() => catalog.DivideAsync(split.Range, CancellationToken.None), cancellationToken);
+            await requests.RepeatAsync(
+                () => catalog.DivideAsync(split.Range, CancellationToken.None),
+                cancellationToken
+            );
             return null;
         }
         catch (GrainDbException exception)
         {
-            return Failure.Unknown(ErrorCode.OutcomeUnknown, $"range {split.Range} is split, and the meta range does not say so yet: {exception.Message}");
+            return Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"range {split.Range} is split, and the meta range does not say so yet: {exception.Message}"
+            );
         }
     }
 
-    /// <summary>All voters must be there and have everything: then each of them soon fills the new replica beside it.</summary>
+    /// <summary>
+    /// All voters must be there and have everything: then each of them soon fills the new replica beside it.
+    /// </summary>
     private async Task PrepareAsync(RangeLeader leader, SplitRow split, CancellationToken cancellationToken)
     {
         var snapshot = meta.Current!;
@@ -177,15 +220,35 @@ internal sealed class RangeSplits(
         foreach (var replica in split.New.Replicas)
         {
             if (live.Find(replica.Node) is null || snapshot.FindNode(replica.Node) is not { } row)
-                throw Failed(ErrorCode.Unavailable, $"node {replica.Node} is down; a range is split when all its replicas are there");
-            var creation = new ReplicaCreation(row.Incarnation, [new PlannedReplica(split.New.Id, replica.Id, voters) { IsUnfilled = true }]);
-            var silent = Failure.NotApplied(ErrorCode.Unavailable, $"node {replica.Node} does not answer; a range is split when all its replicas are there");
-            if (await grains.GetGrain<INodeGrain>(replica.Node).CreateReplicasAsync(creation).WaitAsync(CatchUpPatience, time, cancellationToken).OrThrowAsync(silent) is { } refused)
+                throw Failed(
+                    ErrorCode.Unavailable,
+                    $"node {replica.Node} is down; a range is split when all its replicas are there"
+                );
+            var creation = new ReplicaCreation(
+                row.Incarnation,
+                [new PlannedReplica(split.New.Id, replica.Id, voters) { IsUnfilled = true }]
+            );
+            var silent = Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"node {replica.Node} does not answer; a range is split when all its replicas are there"
+            );
+            if (
+                await grains
+                    .GetGrain<INodeGrain>(replica.Node)
+                    .CreateReplicasAsync(creation)
+                    .WaitAsync(CatchUpPatience, time, cancellationToken)
+                    .OrThrowAsync(silent) is
+                { } refused
+            )
                 throw new GrainDbException(refused);
         }
 
         var budget = new TimeBudget(time, CatchUpPatience);
-        while (!leader.Configuration.Voters.All(voter => voter.Id == leader.Replica.Options.Incarnation || leader.IsCaughtUp(voter.Id)))
+        while (
+            !leader.Configuration.Voters.All(voter =>
+                voter.Id == leader.Replica.Options.Incarnation || leader.IsCaughtUp(voter.Id)
+            )
+        )
         {
             if (!await budget.TryPauseAsync(Round, cancellationToken))
                 throw Failed(ErrorCode.Unavailable, $"not all replicas of range {leader.Range} are up to date");

@@ -11,18 +11,28 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Who serves a read. A linearizable one is the leader's. Any other is asked of the nearest replica first (<see cref="NearestReplicas"/>),
-/// voter or reader. A replica that cannot serve it (too stale for what is asked,
+/// Who serves a read. A linearizable one is the leader's. Any other is asked of the nearest replica first
+/// (<see cref="NearestReplicas"/>), voter or reader. A replica that cannot serve it (too stale for what is asked,
 /// recovering, broken, silent) leaves it to the leader, unless the read is for replicas only.
 /// </summary>
-internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes live, LocalRanges local, RangeCalls calls, IGrainFactory grains, TimeProvider time)
+internal sealed class ReadRouting(
+    NodeOptions node,
+    MetaCache meta,
+    LiveNodes live,
+    LocalRanges local,
+    RangeCalls calls,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
-    /// <summary>How long a replica may think before the leader is asked instead; no bound where there is no instead.</summary>
+    /// <summary>
+    /// How long a replica may think before the leader is asked instead; no bound where there is no instead.
+    /// </summary>
     private static readonly TimeSpan ReplicaPatience = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A snapshot that the request names itself reads the same wherever it can be read at all, so neither a session nor a bound
-    /// on staleness has a say about it.
+    /// A snapshot that the request names itself reads the same wherever it can be read at all, so neither a session nor
+    /// a bound on staleness has a say about it.
     /// </summary>
     public static ReadConsistency For(Timestamp asOf, ReadConsistency consistency) =>
         asOf.IsZero || consistency.Level == ReadLevel.Linearizable
@@ -36,11 +46,14 @@ internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes li
                 range,
                 request.Consistency,
                 replica => replica.ReadAsync(request),
-                leader => leader.ReadAsync(request));
+                leader => leader.ReadAsync(request)
+            );
 
     /// <param name="range">The range to read.</param>
     /// <param name="request">What to scan.</param>
-    /// <param name="present">At which snapshot a leader reads where the request names none; zero leaves that to it.</param>
+    /// <param name="present">
+    /// At which snapshot a leader reads where the request names none; zero leaves that to it.
+    /// </param>
     public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
     {
         var ofLeader = request.AsOf.IsZero ? request with { AsOf = present } : request;
@@ -50,18 +63,28 @@ internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes li
                 range,
                 request.Consistency,
                 replica => replica.ScanAsync(request),
-                leader => leader.ScanAsync(ofLeader));
+                leader => leader.ScanAsync(ofLeader)
+            );
     }
 
-    /// <summary>A snapshot of the past is the same on every replica that has it, so it need not be fetched from another region.</summary>
-    private bool IsForLeader(RangeDescriptor range, ReadConsistency consistency, Timestamp asOf, TransactionReader? reader) =>
-        consistency.Level == ReadLevel.Linearizable && (asOf.IsZero || reader is not null || !NearestReplicas.IsNearerThanLeader(meta.Current!, range, node.Name));
+    /// <summary>
+    /// A snapshot of the past is the same on every replica that has it, so it need not be fetched from another region.
+    /// </summary>
+    private bool IsForLeader(
+        RangeDescriptor range,
+        ReadConsistency consistency,
+        Timestamp asOf,
+        TransactionReader? reader
+    ) =>
+        consistency.Level == ReadLevel.Linearizable
+        && (asOf.IsZero || reader is not null || !NearestReplicas.IsNearerThanLeader(meta.Current!, range, node.Name));
 
     private async ValueTask<TResult> RouteAsync<TResult>(
         RangeDescriptor range,
         ReadConsistency consistency,
         Func<IReplicaGrain, ValueTask<TResult>> ask,
-        Func<IKeyRange, ValueTask<TResult>> askLeader)
+        Func<IKeyRange, ValueTask<TResult>> askLeader
+    )
         where TResult : IFailable<TResult>
     {
         // A leader on this node is no other replica to fall back to.
@@ -74,32 +97,52 @@ internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes li
             return mayAskLeader ? await askLeader(calls.Leader(range.Id)) : TResult.Failed(WithoutLeader(why));
 
         // No leader can be asked. A third region may still hear it.
-        if (!consistency.LocalOnly && NearestReplicas.Live(range, IsLive).FirstOrDefault(name => name != nearest) is { } other
-            && await AskAsync(range, other, ask, isBounded: true) is { Failure: null } second)
+        if (
+            !consistency.LocalOnly
+            && NearestReplicas.Live(range, IsLive).FirstOrDefault(name => name != nearest) is { } other
+            && await AskAsync(range, other, ask, isBounded: true) is { Failure: null } second
+        )
         {
             return second;
         }
 
-        return TResult.Failed(why.Code is ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
-            ? why
-            : Failure.NotApplied(ErrorCode.RegionUnreachable, $"no node of region {home} answers, and {why.Detail}"));
+        return TResult.Failed(
+            why.Code is ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
+                ? why
+                : Failure.NotApplied(ErrorCode.RegionUnreachable, $"no node of region {home} answers, and {why.Detail}")
+        );
     }
 
-    private async ValueTask<TResult> AskAsync<TResult>(RangeDescriptor range, string? name, Func<IReplicaGrain, ValueTask<TResult>> ask, bool isBounded)
+    private async ValueTask<TResult> AskAsync<TResult>(
+        RangeDescriptor range,
+        string? name,
+        Func<IReplicaGrain, ValueTask<TResult>> ask,
+        bool isBounded
+    )
         where TResult : IFailable<TResult>
     {
         if (name is null)
-            return TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, $"no node with a replica of range {range.Id} is up"));
+            return TResult.Failed(
+                Failure.NotApplied(ErrorCode.Unavailable, $"no node with a replica of range {range.Id} is up")
+            );
         try
         {
-            return await WithinAsync(ask(grains.GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, name).ToString())), isBounded);
+            return await WithinAsync(
+                ask(grains.GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, name).ToString())),
+                isBounded
+            );
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             // Whatever kept the replica from answering, a read left no trace, and the leader has the last word.
-            return TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, exception is TimeoutException
-                ? $"the replica of range {range.Id} did not answer in time"
-                : $"the replica of range {range.Id} cannot be reached: {exception.Message}"));
+            return TResult.Failed(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    exception is TimeoutException
+                        ? $"the replica of range {range.Id} did not answer in time"
+                        : $"the replica of range {range.Id} cannot be reached: {exception.Message}"
+                )
+            );
         }
     }
 
@@ -107,13 +150,23 @@ internal sealed class ReadRouting(NodeOptions node, MetaCache meta, LiveNodes li
 
     /// <summary>An unreachable region, if the voters outside such regions are no majority; otherwise null.</summary>
     private string? FindUnreachableHome(RangeDescriptor range) =>
-        range.Nodes.Select(live.UnreachableRegionOf).OfType<string>().ToList() is [var first, ..] cut && cut.Count * 2 >= range.Replicas.Length ? first : null;
+        range.Nodes.Select(live.UnreachableRegionOf).OfType<string>().ToList() is [var first, ..] cut
+        && cut.Count * 2 >= range.Replicas.Length
+            ? first
+            : null;
 
     private ValueTask<TResult> WithinAsync<TResult>(ValueTask<TResult> running, bool isBounded) =>
         running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaPatience, time));
 
-    /// <summary>A replica that is broken or behind is a reason to ask elsewhere; what is wrong with the request, or with the route, stays what it is.</summary>
-    private static Failure WithoutLeader(Failure failure) => failure.Code is ErrorCode.RangeMoved or ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
-        ? failure
-        : Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with { RetryAfter = failure.RetryAfter };
+    /// <summary>
+    /// A replica that is broken or behind is a reason to ask elsewhere; what is wrong with the request, or with the
+    /// route, stays what it is.
+    /// </summary>
+    private static Failure WithoutLeader(Failure failure) =>
+        failure.Code is ErrorCode.RangeMoved or ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
+            ? failure
+            : Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with
+            {
+                RetryAfter = failure.RetryAfter,
+            };
 }

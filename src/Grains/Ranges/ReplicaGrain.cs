@@ -16,8 +16,8 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// One replica's voice, pinned to its node: hands every message to the node's <see cref="ReplicaAcceptor"/>, whose disk work runs in the turn
-/// (measured: a hop to another thread costs more than the flush).
+/// One replica's voice, pinned to its node: hands every message to the node's <see cref="ReplicaAcceptor"/>, whose disk
+/// work runs in the turn (measured: a hop to another thread costs more than the flush).
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
@@ -25,7 +25,13 @@ namespace GrainDb.Grains.Ranges;
 [Reentrant]
 [KeepAlive]
 [Immovable]
-internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorCalls calls, MetaCache meta, LiveNodes live) : Grain, IReplicaGrain
+internal sealed class ReplicaGrain(
+    NodeOptions node,
+    ReplicaHost host,
+    AcceptorCalls calls,
+    MetaCache meta,
+    LiveNodes live
+) : Grain, IReplicaGrain
 {
     private RangeId _range;
 
@@ -33,7 +39,9 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
     {
         var key = ReplicaKey.Parse(this.GetPrimaryKeyString());
         _range = key.Range;
-        return key.Node == node.Name ? Task.CompletedTask : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
+        return key.Node == node.Name
+            ? Task.CompletedTask
+            : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
     public async Task<PromiseAnswer> PromiseAsync(PromiseRequest request)
@@ -41,7 +49,12 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
         var (acceptor, isLost) = await host.FindAsync(_range, request.Replica, byLeader: false);
         return acceptor is null
             ? new PromiseAnswer { Outcome = isLost ? PromiseOutcome.UnknownReplica : PromiseOutcome.Recovering }
-            : calls.Guarded(_range, acceptor, () => acceptor.Promise(request), () => new PromiseAnswer { Outcome = PromiseOutcome.Recovering });
+            : calls.Guarded(
+                _range,
+                acceptor,
+                () => acceptor.Promise(request),
+                () => new PromiseAnswer { Outcome = PromiseOutcome.Recovering }
+            );
     }
 
     public Task<AppendAnswer> AppendAsync(AppendRequest request) => calls.AppendAsync(_range, request).AsTask();
@@ -51,7 +64,12 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
         var (acceptor, _) = await host.FindAsync(_range, request.Replica, byLeader: false);
         return acceptor is null
             ? new FetchAnswer { IsServed = false }
-            : calls.Guarded(_range, acceptor, () => acceptor.Fetch(request), () => new FetchAnswer { IsServed = false });
+            : calls.Guarded(
+                _range,
+                acceptor,
+                () => acceptor.Fetch(request),
+                () => new FetchAnswer { IsServed = false }
+            );
     }
 
     public async Task<SnapshotAnswer> ReceiveSnapshotAsync(SnapshotChunk chunk)
@@ -59,7 +77,12 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
         var (acceptor, isLost) = await host.FindAsync(_range, chunk.Replica, byLeader: true);
         return acceptor is null
             ? new SnapshotAnswer(isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable, 0, Epoch.Zero)
-            : calls.Guarded(_range, acceptor, () => acceptor.ReceiveSnapshot(chunk), () => new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero));
+            : calls.Guarded(
+                _range,
+                acceptor,
+                () => acceptor.ReceiveSnapshot(chunk),
+                () => new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero)
+            );
     }
 
     public async Task ReleaseAsync(ReleaseNotice notice)
@@ -83,15 +106,28 @@ internal sealed class ReplicaGrain(NodeOptions node, ReplicaHost host, AcceptorC
     private async ValueTask<(FollowerReader? Reader, Failure? Failure)> FindReaderAsync()
     {
         if (await host.FindAsync(_range) is not { } acceptor)
-            return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has no usable replica of range {_range}"));
+            return (
+                null,
+                Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has no usable replica of range {_range}")
+            );
         if (meta.Find(_range) is not { } descriptor)
-            return (null, Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know range {_range} yet"));
+            return (
+                null,
+                Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know range {_range} yet")
+            );
 
-        // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no leader can serve them.
+        // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no
+        // leader can serve them.
         if (live.FindCutOff(descriptor) is not null && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied))
             await Task.Run(acceptor.Load);
         var keyspace = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace;
         var partitioning = keyspace?.Partitioning ?? KeyspacePartitioning.Range;
-        return (new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region) { IsImported = keyspace is { RestoredTo.IsZero: false } }, null);
+        return (
+            new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region)
+            {
+                IsImported = keyspace is { RestoredTo.IsZero: false },
+            },
+            null
+        );
     }
 }

@@ -7,8 +7,8 @@ using Orleans.Runtime.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Picks the silo from the local, immutable view of the meta range. Two silos whose views differ may pick differently: that
-/// costs a wrong placement, which the grain notices when it activates, and never safety.
+/// Picks the silo from the local, immutable view of the meta range. Two silos whose views differ may pick differently:
+/// that costs a wrong placement, which the grain notices when it activates, and never safety.
 /// </summary>
 internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : IPlacementDirector
 {
@@ -17,7 +17,11 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
     /// <summary>How long a range that finds no silo waits for a newer view. Its caller tries again anyway.</summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
 
-    public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    public async Task<SiloAddress> OnAddActivation(
+        PlacementStrategy strategy,
+        PlacementTarget target,
+        IPlacementContext context
+    )
     {
         var compatible = context.GetCompatibleSilos(target);
         if (Pin(target.GrainIdentity) is { } node)
@@ -37,13 +41,15 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
             await meta.RefreshAsync(CancellationToken.None);
         var descriptor = DescriptorOf(range);
 
-        // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the others first.
+        // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the
+        // others first.
         if (range == RangeId.Meta && !MetaRangeFile.IsFormed(descriptor))
             throw new PlacementUnavailableException("this node does not know yet where the meta range is");
         if (Find(descriptor.Nodes, compatible) is { } silo)
             return silo;
 
-        // A caller in another region may know sooner that the range has moved here. The meta range cannot be asked while it waits for its own placement.
+        // A caller in another region may know sooner that the range has moved here. The meta range cannot be asked
+        // while it waits for its own placement.
         if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshPatience, CancellationToken.None))
             descriptor = DescriptorOf(range);
         return Find(descriptor.Nodes, compatible) ?? throw WhyNoSilo(descriptor);
@@ -61,12 +67,19 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
         }
     }
 
-    private RangeDescriptor DescriptorOf(RangeId range) => meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
+    private RangeDescriptor DescriptorOf(RangeId range) =>
+        meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
 
     private SiloAddress? Find(IEnumerable<string> names, SiloAddress[] compatible) =>
-        names.OrderByDescending(nodes.CanLead).Select(nodes.Find).FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
+        names
+            .OrderByDescending(nodes.CanLead)
+            .Select(nodes.Find)
+            .FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
 
-    private PlacementUnavailableException WhyNoSilo(RangeDescriptor range) => nodes.FirstToLead(range.Nodes) is { } live
-        ? PlacementUnavailableException.Elsewhere($"the node that was called expects range {range.Id} on node {live}, and cannot send the call there")
-        : new($"no node of range {range.Id} is up ({string.Join(", ", range.Nodes)})");
+    private PlacementUnavailableException WhyNoSilo(RangeDescriptor range) =>
+        nodes.FirstToLead(range.Nodes) is { } live
+            ? PlacementUnavailableException.Elsewhere(
+                $"the node that was called expects range {range.Id} on node {live}, and cannot send the call there"
+            )
+            : new($"no node of range {range.Id} is up ({string.Join(", ", range.Nodes)})");
 }

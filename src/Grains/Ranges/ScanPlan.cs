@@ -23,7 +23,13 @@ internal sealed class ScanPlan
     private byte[] _start = [];
     private byte[]? _end;
 
-    public ScanPlan(KeyspaceMap map, ScanQuery query, ReadConsistency consistency, HybridLogicalClock clock, string node)
+    public ScanPlan(
+        KeyspaceMap map,
+        ScanQuery query,
+        ReadConsistency consistency,
+        HybridLogicalClock clock,
+        string node
+    )
     {
         _map = map;
         _clock = clock;
@@ -31,17 +37,25 @@ internal sealed class ScanPlan
         _query = query;
         _consistency = consistency;
         var hashed = map.Keyspace.Partitioning == KeyspacePartitioning.Hash;
-        _filter = hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
+        _filter =
+            hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
     }
 
     /// <summary>
-    /// One range knows its own present best. Over several, the snapshot must not lie before what any of them has already answered, by whatever clock: where
-    /// a leader has something that may have been acknowledged before, the page is read anew at that timestamp. Nothing of it was given to anybody yet.
+    /// One range knows its own present best. Over several, the snapshot must not lie before what any of them has
+    /// already answered, by whatever clock: where a leader has something that may have been acknowledged before, the
+    /// page is read anew at that timestamp. Nothing of it was given to anybody yet.
     /// </summary>
     public async ValueTask<ScanResult> RunAsync(ReadRouting routing)
     {
-        if (_map.Ranges.Count > 1 && _query.AsOf.IsZero && _consistency.Level != ReadLevel.Linearizable && _map.Keyspace.Regions is not null
-            && await RunAsync(routing, _clock.Now(), reader: null, mayReadEarlier: true) is { Failure: not { Code: ErrorCode.SnapshotTooOld } } near)
+        if (
+            _map.Ranges.Count > 1
+            && _query.AsOf.IsZero
+            && _consistency.Level != ReadLevel.Linearizable
+            && _map.Keyspace.Regions is not null
+            && await RunAsync(routing, _clock.Now(), reader: null, mayReadEarlier: true)
+                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } near
+        )
         {
             return near;
         }
@@ -49,7 +63,11 @@ internal sealed class ScanPlan
         if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero || _consistency.Level != ReadLevel.Linearizable)
             return await RunAsync(routing, _map.Ranges.Count > 1 ? _clock.Now() : Timestamp.Zero, reader: null);
         var present = _clock.Now();
-        var reader = new TransactionReader(TransactionId.None, present.Add(_clock.MaxOffset), [new ObservedClock(_node, present)]);
+        var reader = new TransactionReader(
+            TransactionId.None,
+            present.Add(_clock.MaxOffset),
+            [new ObservedClock(_node, present)]
+        );
         while (true)
         {
             var result = await RunAsync(routing, present, reader);
@@ -61,14 +79,20 @@ internal sealed class ScanPlan
 
     /// <param name="routing">Who serves.</param>
     /// <param name="present">
-    /// At which snapshot leaders read where the request names none; zero leaves that to the one range. A replica that does not lead names the
-    /// snapshot that it can serve, and the ranges behind it are read at the same.
+    /// At which snapshot leaders read where the request names none; zero leaves that to the one range. A replica that
+    /// does not lead names the snapshot that it can serve, and the ranges behind it are read at the same.
     /// </param>
     /// <param name="reader">On whose behalf, where something above the snapshot is uncertain.</param>
     /// <param name="mayReadEarlier">
-    /// Whether a later range may name an earlier snapshot, at which the page is then read anew. Readers of one region are never equally fresh, and their leaders are far.
+    /// Whether a later range may name an earlier snapshot, at which the page is then read anew. Readers of one region
+    /// are never equally fresh, and their leaders are far.
     /// </param>
-    private async ValueTask<ScanResult> RunAsync(ReadRouting routing, Timestamp present, TransactionReader? reader, bool mayReadEarlier = false)
+    private async ValueTask<ScanResult> RunAsync(
+        ReadRouting routing,
+        Timestamp present,
+        TransactionReader? reader,
+        bool mayReadEarlier = false
+    )
     {
         var (at, staleness) = (_query.AsOf, default(TimeSpan?));
         while (true)
@@ -82,7 +106,13 @@ internal sealed class ScanPlan
 
     /// <returns>The page; or the answer of a range that has only an earlier snapshot.</returns>
     private async ValueTask<(ScanResult Page, bool IsComplete)> ReadAsync(
-        ReadRouting routing, Timestamp present, TransactionReader? reader, bool mayReadEarlier, Timestamp at, TimeSpan? staleness)
+        ReadRouting routing,
+        Timestamp present,
+        TransactionReader? reader,
+        bool mayReadEarlier,
+        Timestamp at,
+        TimeSpan? staleness
+    )
     {
         (_start, _end) = ScanBounds.Of(_query, _map.Keyspace.Partitioning);
         var items = new ScanRows(_map.Keyspace.Partitioning);
@@ -91,7 +121,17 @@ internal sealed class ScanPlan
         while (!IsExhausted)
         {
             var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
-            var scan = new RangeScan(_start, _end, at, _query.Limit - items.Count, _query.Reverse, _query.KeysOnly, bytes, _filter, range.Generation)
+            var scan = new RangeScan(
+                _start,
+                _end,
+                at,
+                _query.Limit - items.Count,
+                _query.Reverse,
+                _query.KeysOnly,
+                bytes,
+                _filter,
+                range.Generation
+            )
             {
                 Consistency = mayReadEarlier ? _consistency : ReadRouting.For(at, _consistency),
                 MayReadEarlier = mayReadEarlier,
@@ -124,7 +164,18 @@ internal sealed class ScanPlan
 
         return Result(null);
 
-        (ScanResult, bool) Result(byte[]? resume) => (new() { Items = items.All, ResumeKey = resume, ReadTimestamp = at, ServedBy = last?.ServedBy, Staleness = staleness }, true);
+        (ScanResult, bool) Result(byte[]? resume) =>
+            (
+                new()
+                {
+                    Items = items.All,
+                    ResumeKey = resume,
+                    ReadTimestamp = at,
+                    ServedBy = last?.ServedBy,
+                    Staleness = staleness,
+                },
+                true
+            );
     }
 
     private bool IsExhausted => _end is not null && _start.AsSpan().SequenceCompareTo(_end) >= 0;

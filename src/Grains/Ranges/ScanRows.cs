@@ -4,7 +4,10 @@ using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Ranges;
 
-/// <summary>The rows of the ranges of a scan, with the user's keys. Most scans lie in one range, whose list is then taken as it is; it is never written to.</summary>
+/// <summary>
+/// The rows of the ranges of a scan, with the user's keys. Most scans lie in one range, whose list is then taken as it
+/// is; it is never written to.
+/// </summary>
 internal sealed class ScanRows(KeyspacePartitioning partitioning)
 {
     private List<ScanItem>? _own;

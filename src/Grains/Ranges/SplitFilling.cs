@@ -9,10 +9,19 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Gives this node's replicas of new ranges their data: as soon as the replica of the old range has applied a split, the one of the new range is filled
-/// from it. When the new range is led, the old replica removes what left. After a crash the record is applied again, and with it this begins again.
+/// Gives this node's replicas of new ranges their data: as soon as the replica of the old range has applied a split,
+/// the one of the new range is filled from it. When the new range is led, the old replica removes what left. After a
+/// crash the record is applied again, and with it this begins again.
 /// </summary>
-internal sealed class SplitFilling(NodeOptions node, NodeStorage storage, ReplicaHost host, MetaCache meta, IGrainFactory grains, TimeProvider time, ILogger<SplitFilling> logger) : BackgroundLoop
+internal sealed class SplitFilling(
+    NodeOptions node,
+    NodeStorage storage,
+    ReplicaHost host,
+    MetaCache meta,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<SplitFilling> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RoundWhenFilled = TimeSpan.FromMilliseconds(200);
@@ -33,7 +42,8 @@ internal sealed class SplitFilling(NodeOptions node, NodeStorage storage, Replic
                     await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     await FinishSplitsAsync(range, stopping);
                 },
-                CancellationToken.None);
+                CancellationToken.None
+            );
             foreach (var ended in running.Where(task => task.Value.IsCompleted).Select(task => task.Key).ToList())
                 running.Remove(ended);
         }
@@ -49,13 +59,15 @@ internal sealed class SplitFilling(NodeOptions node, NodeStorage storage, Replic
                 if (await TryFillAsync(old, split, stopping))
                     pause = RoundWhenFilled;
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 SplitFillingLog.NotFilled(logger, split.Head.Right, range, exception.Message);
                 pause = PauseAfterFailure;
             }
 
-            // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that, and the old replica needs its checkpoints.
+            // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that,
+            // and the old replica needs its checkpoints.
             if (IsLed(range, split) && await Task.Run(() => old.TryFinish(split), CancellationToken.None))
                 continue;
             await Task.Delay(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -67,7 +79,10 @@ internal sealed class SplitFilling(NodeOptions node, NodeStorage storage, Replic
     {
         // The replica may have moved on since, when the record is applied again after a restart.
         var right = split.Head.Right;
-        if (Array.Find(split.Head.Voters.Voters, voter => voter.Node == node.Name) is not { } planned || storage.FindReplica(right)?.Id != planned.Id)
+        if (
+            Array.Find(split.Head.Voters.Voters, voter => voter.Node == node.Name) is not { } planned
+            || storage.FindReplica(right)?.Id != planned.Id
+        )
             return true;
         var (replica, isLost) = await host.FindAsync(right, planned.Id, byLeader: false);
         if (replica is not { IsUnfilled: true })
@@ -75,22 +90,38 @@ internal sealed class SplitFilling(NodeOptions node, NodeStorage storage, Replic
         var started = time.GetTimestamp();
         if (!await Task.Run(() => replica.TryFill(old, split, stopping), stopping))
             return false;
-        SplitFillingLog.Filled(logger, right, old.Range, replica.Replica.GetFigures().PayloadBytes, (long)time.GetElapsedTime(started).TotalMilliseconds);
+        SplitFillingLog.Filled(
+            logger,
+            right,
+            old.Range,
+            replica.Replica.GetFigures().PayloadBytes,
+            (long)time.GetElapsedTime(started).TotalMilliseconds
+        );
         grains.GetGrain<IKeyRangeGrain>(right.Value).WakeAsync().Ignore();
         return true;
     }
 
     /// <summary>Whether the new range is led, or gone again. A view from before the split does not know.</summary>
     private bool IsLed(RangeId range, RangeSplit split) =>
-        meta.Current is { } snapshot && split.Head.Right.Value < snapshot.Catalog.NextRangeId && snapshot.FindSplit(range)?.New.Id != split.Head.Right;
+        meta.Current is { } snapshot
+        && split.Head.Right.Value < snapshot.Catalog.NextRangeId
+        && snapshot.FindSplit(range)?.New.Id != split.Head.Right;
 }
 
 /// <summary>Log messages of splits: event ids 2400–2499.</summary>
 internal static partial class SplitFillingLog
 {
-    [LoggerMessage(2400, LogLevel.Information, "range {Right}: split off range {Range}, {Bytes} bytes copied in {Milliseconds} ms")]
+    [LoggerMessage(
+        2400,
+        LogLevel.Information,
+        "range {Right}: split off range {Range}, {Bytes} bytes copied in {Milliseconds} ms"
+    )]
     public static partial void Filled(ILogger logger, RangeId right, RangeId range, long bytes, long milliseconds);
 
-    [LoggerMessage(2401, LogLevel.Warning, "range {Right} cannot be split off range {Range} on this node yet: {Reason}")]
+    [LoggerMessage(
+        2401,
+        LogLevel.Warning,
+        "range {Right} cannot be split off range {Range} on this node yet: {Reason}"
+    )]
     public static partial void NotFilled(ILogger logger, RangeId right, RangeId range, string reason);
 }

@@ -7,10 +7,15 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>Appends and heartbeats of leaders for this node's replicas. A replica that cannot answer truthfully gives no answer.</summary>
+/// <summary>
+/// Appends and heartbeats of leaders for this node's replicas. A replica that cannot answer truthfully gives no answer.
+/// </summary>
 internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
 {
-    /// <summary>How long one call with heartbeats waits for all busy replicas together. The leases of the others depend on this call; a busy one gets the next heartbeat.</summary>
+    /// <summary>
+    /// How long one call with heartbeats waits for all busy replicas together. The leases of the others depend on this
+    /// call; a busy one gets the next heartbeat.
+    /// </summary>
     private static readonly TimeSpan PatienceForBusy = TimeSpan.FromMilliseconds(20);
 
     private static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
@@ -23,11 +28,16 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         return Append(acceptor, isLost, range, there => there.Append(request))!;
     }
 
-    /// <summary>Hands each heartbeat to its replica. None waits until a replica is opened, and none waits long for a busy one.</summary>
+    /// <summary>
+    /// Hands each heartbeat to its replica. None waits until a replica is opened, and none waits long for a busy one.
+    /// </summary>
     public AppendAnswer[] Heartbeat(RangeHeartbeat[] heartbeats)
     {
         if (heartbeats.Length > RangeHeartbeat.MaxPerCall)
-            throw new ArgumentException($"{heartbeats.Length} heartbeats in one call; {RangeHeartbeat.MaxPerCall} are allowed", nameof(heartbeats));
+            throw new ArgumentException(
+                $"{heartbeats.Length} heartbeats in one call; {RangeHeartbeat.MaxPerCall} are allowed",
+                nameof(heartbeats)
+            );
         var answers = Array.ConvertAll(heartbeats, heartbeat => Heartbeat(heartbeat, TimeSpan.Zero));
         var budget = new TimeBudget(time, PatienceForBusy);
         for (var i = 0; i < answers.Length; i++)
@@ -42,12 +52,14 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         {
             return work();
         }
-        catch (Exception exception) when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
+        catch (Exception exception)
+            when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
         {
             host.MarkBroken(range, acceptor, exception.Message, mayReopen: exception is not InvalidDataException);
             return otherwise();
         }
-        catch (Exception exception) when (exception is ObjectDisposedException or IOException or LogTruncatedException or LogReplacedException)
+        catch (Exception exception)
+            when (exception is ObjectDisposedException or IOException or LogTruncatedException or LogReplacedException)
         {
             return otherwise(); // it was just closed, or cannot write now; the next call opens it again
         }
@@ -67,7 +79,12 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         return Append(acceptor, isLost, heartbeat.Range, there => there.TryAppend(heartbeat.Append, patience));
     }
 
-    private AppendAnswer? Append(ReplicaAcceptor? acceptor, bool isLost, RangeId range, Func<ReplicaAcceptor, AppendAnswer?> append)
+    private AppendAnswer? Append(
+        ReplicaAcceptor? acceptor,
+        bool isLost,
+        RangeId range,
+        Func<ReplicaAcceptor, AppendAnswer?> append
+    )
     {
         if (acceptor is null)
             return new AppendAnswer { Outcome = isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable };
@@ -83,7 +100,16 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         await Task.Yield();
         try
         {
-            Guarded<object?>(range, acceptor, () => { acceptor.ApplyCommitted(); return null; }, () => null);
+            Guarded<object?>(
+                range,
+                acceptor,
+                () =>
+                {
+                    acceptor.ApplyCommitted();
+                    return null;
+                },
+                () => null
+            );
         }
         catch (Exception exception)
         {

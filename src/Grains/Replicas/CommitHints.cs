@@ -11,15 +11,19 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// <c>commits.json</c>: a <see cref="CommitHint"/> for each replica whose leader may be in another region. The node does without the file if it is missing or damaged:
-/// then these replicas serve no reads before they hear a leader. Any thread may read; one loop writes.
+/// <c>commits.json</c>: a <see cref="CommitHint"/> for each replica whose leader may be in another region. The node
+/// does without the file if it is missing or damaged: then these replicas serve no reads before they hear a leader. Any
+/// thread may read; one loop writes.
 /// </summary>
 internal sealed class CommitHints(IWalFileSystem files, string directory)
 {
     private const string FileName = "commits.json";
 
-    private readonly Lazy<ImmutableDictionary<Guid, CommitHint>> _loaded = new(() => Load(files, Path.Combine(directory, FileName)));
-    private readonly Action<byte[]> _write = content => DurableFile.Replace(files, Path.Combine(directory, FileName), content);
+    private readonly Lazy<ImmutableDictionary<Guid, CommitHint>> _loaded = new(() =>
+        Load(files, Path.Combine(directory, FileName))
+    );
+    private readonly Action<byte[]> _write = content =>
+        DurableFile.Replace(files, Path.Combine(directory, FileName), content);
     private volatile ImmutableDictionary<Guid, CommitHint>? _saved;
 
     internal sealed record Entry(Guid Replica, ulong Lsn, ulong Epoch, ulong Closed);
@@ -37,21 +41,41 @@ internal sealed class CommitHints(IWalFileSystem files, string directory)
     {
         if (hints.Count == All.Count && hints.All(All.Contains))
             return;
-        Entry[] entries = [.. hints.Select(hint => new Entry(hint.Key, hint.Value.Lsn.Value, hint.Value.Epoch.Value, hint.Value.Closed.Value))];
-        _write(JsonSerializer.SerializeToUtf8Bytes(new Content(entries, ChecksumOf(entries)), CommitHintsJson.Default.Content));
+        Entry[] entries =
+        [
+            .. hints.Select(hint => new Entry(
+                hint.Key,
+                hint.Value.Lsn.Value,
+                hint.Value.Epoch.Value,
+                hint.Value.Closed.Value
+            )),
+        ];
+        _write(
+            JsonSerializer.SerializeToUtf8Bytes(
+                new Content(entries, ChecksumOf(entries)),
+                CommitHintsJson.Default.Content
+            )
+        );
         _saved = hints;
     }
 
-    private static ulong ChecksumOf(Entry[] entries) => XxHash3.HashToUInt64(JsonSerializer.SerializeToUtf8Bytes(entries, CommitHintsJson.Default.EntryArray));
+    private static ulong ChecksumOf(Entry[] entries) =>
+        XxHash3.HashToUInt64(JsonSerializer.SerializeToUtf8Bytes(entries, CommitHintsJson.Default.EntryArray));
 
     private static ImmutableDictionary<Guid, CommitHint> Load(IWalFileSystem files, string path)
     {
         try
         {
-            return files.FileExists(path) && JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), CommitHintsJson.Default.Content) is { Replicas: { } entries } content
+            return
+                files.FileExists(path)
+                && JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), CommitHintsJson.Default.Content)
+                    is { Replicas: { } entries } content
                 && content.Checksum == ChecksumOf(entries)
-                    ? entries.ToImmutableDictionary(entry => entry.Replica, entry => new CommitHint(new Lsn(entry.Lsn), new Epoch(entry.Epoch), new Timestamp(entry.Closed)))
-                    : [];
+                ? entries.ToImmutableDictionary(
+                    entry => entry.Replica,
+                    entry => new CommitHint(new Lsn(entry.Lsn), new Epoch(entry.Epoch), new Timestamp(entry.Closed))
+                )
+                : [];
         }
         catch (Exception exception) when (exception is JsonException or IOException or WalCorruptionException)
         {

@@ -6,7 +6,11 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>Log messages of eventual replicas: event ids 2100–2199.</summary>
 internal static partial class EventualHostLog
 {
-    [LoggerMessage(2100, LogLevel.Error, "partition {Partition} is broken on this node, and another replica replaces it: {Reason}")]
+    [LoggerMessage(
+        2100,
+        LogLevel.Error,
+        "partition {Partition} is broken on this node, and another replica replaces it: {Reason}"
+    )]
     public static partial void Broken(ILogger logger, RangeId partition, string reason);
 
     [LoggerMessage(2101, LogLevel.Error, "partition {Partition} cannot be opened now: {Reason}")]
@@ -18,16 +22,38 @@ internal static partial class EventualHostLog
     [LoggerMessage(2103, LogLevel.Warning, "partition {Partition}: replica {Old} is lost; replacing it by {New}")]
     public static partial void Replacing(ILogger logger, RangeId partition, Guid old, Guid @new);
 
-    [LoggerMessage(2104, LogLevel.Information, "partition {Partition}: replica {Replica} has everything that the others have, and counts for reads")]
+    [LoggerMessage(
+        2104,
+        LogLevel.Information,
+        "partition {Partition}: replica {Replica} has everything that the others have, and counts for reads"
+    )]
     public static partial void Repaired(ILogger logger, RangeId partition, Guid replica);
 
     [LoggerMessage(2105, LogLevel.Error, "care of eventual replicas: a round failed; the next one goes on")]
     public static partial void RoundFailed(ILogger logger, Exception exception);
 
-    [LoggerMessage(2106, LogLevel.Debug, "partition {Partition}: compared; {Differing} keys differed, {Fetched} fetched, {Sent} sent, {TreeBytes} bytes of hashes, {StateBytes} of states; {Problem}")]
-    public static partial void Compared(ILogger logger, RangeId partition, int differing, int fetched, int sent, long treeBytes, long stateBytes, string problem);
+    [LoggerMessage(
+        2106,
+        LogLevel.Debug,
+        "partition {Partition}: compared; {Differing} keys differed, {Fetched} fetched, {Sent} sent, "
+            + "{TreeBytes} bytes of hashes, {StateBytes} of states; {Problem}"
+    )]
+    public static partial void Compared(
+        ILogger logger,
+        RangeId partition,
+        int differing,
+        int fetched,
+        int sent,
+        long treeBytes,
+        long stateBytes,
+        string problem
+    );
 
-    [LoggerMessage(2107, LogLevel.Error, "the log of hints is damaged and its hints are lost; starting a new one: {Reason}")]
+    [LoggerMessage(
+        2107,
+        LogLevel.Error,
+        "the log of hints is damaged and its hints are lost; starting a new one: {Reason}"
+    )]
     public static partial void HintsLost(ILogger logger, string reason);
 
     [LoggerMessage(2108, LogLevel.Error, "this node cannot store hints: {Reason}")]
@@ -36,10 +62,18 @@ internal static partial class EventualHostLog
     [LoggerMessage(2109, LogLevel.Error, "delivering hints failed; the next round tries again")]
     public static partial void DeliveryFailed(ILogger logger, Exception exception);
 
-    [LoggerMessage(2110, LogLevel.Information, "delivered {Delivered} hints to {Target}; {Voided} were outdated; complete: {IsComplete}")]
+    [LoggerMessage(
+        2110,
+        LogLevel.Information,
+        "delivered {Delivered} hints to {Target}; {Voided} were outdated; complete: {IsComplete}"
+    )]
     public static partial void Delivered(ILogger logger, int delivered, string target, int voided, bool isComplete);
 
-    [LoggerMessage(2113, LogLevel.Error, "partition {Partition}: the tree in memory does not match the data; opening the replica again")]
+    [LoggerMessage(
+        2113,
+        LogLevel.Error,
+        "partition {Partition}: the tree in memory does not match the data; opening the replica again"
+    )]
     public static partial void TreeWrong(ILogger logger, RangeId partition);
 
     [LoggerMessage(2114, LogLevel.Warning, "replicas that left this node are not deleted yet: {Reason}")]

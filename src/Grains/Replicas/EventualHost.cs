@@ -7,16 +7,28 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>This node's eventual replicas. A damaged one is never used again: <c>EventualReplacement</c> puts another one, of a new incarnation, in its place.</summary>
-internal sealed class EventualHost(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<EventualHost> logger) : FamilyHost<EventualSlot>(storage, time)
+/// <summary>
+/// This node's eventual replicas. A damaged one is never used again: <c>EventualReplacement</c> puts another one, of a
+/// new incarnation, in its place.
+/// </summary>
+internal sealed class EventualHost(
+    NodeOptions node,
+    NodeStorage storage,
+    TimeProvider time,
+    ILogger<EventualHost> logger
+) : FamilyHost<EventualSlot>(storage, time)
 {
     /// <summary>Runs a flush.</summary>
-    public static readonly Action<Action> OnThreadPool = static work => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
+    public static readonly Action<Action> OnThreadPool = static work =>
+        ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
 
     /// <summary>The id of this node's replica, if it has one that is eventual.</summary>
-    public Guid? IdOf(RangeId partition) => Storage.FindReplica(partition) is { IsEventual: true } entry ? entry.Id : null;
+    public Guid? IdOf(RangeId partition) =>
+        Storage.FindReplica(partition) is { IsEventual: true } entry ? entry.Id : null;
 
-    /// <summary>The replica with this id, opened where it is idle; null when it is not here, or cannot be used now.</summary>
+    /// <summary>
+    /// The replica with this id, opened where it is idle; null when it is not here, or cannot be used now.
+    /// </summary>
     public ValueTask<EventualReplica?> FindAsync(RangeId partition, Guid replica)
     {
         if (FindSlot(partition) is { Replica: { } open, Life.BrokenReason: null } slot && open.Id == replica)
@@ -36,20 +48,23 @@ internal sealed class EventualHost(NodeOptions node, NodeStorage storage, TimePr
     /// <summary>The replica where it is in memory; for what must not keep it there.</summary>
     public EventualReplica? FindOpen(RangeId partition) => FindSlot(partition)?.Replica;
 
-    /// <summary>How long ago the replica in memory that has waited longest agreed with all others; zero when none waits.</summary>
+    /// <summary>
+    /// How long ago the replica in memory that has waited longest agreed with all others; zero when none waits.
+    /// </summary>
     public TimeSpan OldestAgreement()
     {
         var now = Time.GetUtcNow();
         return Open.Select(slot => now - (slot.LastAgreement ?? slot.FirstOpened ?? now)).DefaultIfEmpty().Max();
     }
 
-    protected override EventualSlot NewSlot(RangeId range) => new(range, node.Name, Time, new ReplicaLife(votes: false, Time, (news, reason) =>
-    {
-        if (news == LifeNews.Broken)
-            EventualHostLog.Broken(logger, range, reason);
-        else
-            EventualHostLog.NotOpened(logger, range, reason);
-    }));
+    protected override EventualSlot NewSlot(RangeId range) =>
+        new(range, node.Name, Time, new ReplicaLife(votes: false, Time, (news, reason) =>
+            {
+                if (news == LifeNews.Broken)
+                    EventualHostLog.Broken(logger, range, reason);
+                else
+                    EventualHostLog.NotOpened(logger, range, reason);
+            }));
 
     protected override void OpenFiles(EventualSlot slot)
     {
@@ -58,9 +73,11 @@ internal sealed class EventualHost(NodeOptions node, NodeStorage storage, TimePr
         slot.FirstOpened ??= Time.GetUtcNow();
     }
 
-    protected override Task EndServiceAsync(EventualSlot slot) => CloseAsync(slot, checkpoint: false, CancellationToken.None);
+    protected override Task EndServiceAsync(EventualSlot slot) =>
+        CloseAsync(slot, checkpoint: false, CancellationToken.None);
 
-    protected override void TellCheckpointFailed(RangeId range, string reason) => EventualHostLog.CheckpointFailed(logger, range, reason);
+    protected override void TellCheckpointFailed(RangeId range, string reason) =>
+        EventualHostLog.CheckpointFailed(logger, range, reason);
 
     private async ValueTask<EventualReplica?> OpenAsync(EventualSlot slot, Guid replica)
     {

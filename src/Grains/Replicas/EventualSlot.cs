@@ -8,7 +8,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>The place of an eventual replica.</summary>
-internal sealed class EventualSlot(RangeId range, string node, TimeProvider time, ReplicaLife life) : FamilySlot(range, node, life)
+internal sealed class EventualSlot(RangeId range, string node, TimeProvider time, ReplicaLife life)
+    : FamilySlot(range, node, life)
 {
     private long _lastUsed;
 
@@ -17,7 +18,9 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
 
     public override ILoggedReplica? Logged => Replica;
 
-    /// <summary>When it last agreed with all others, and when it was first opened, by the wall clock; null before.</summary>
+    /// <summary>
+    /// When it last agreed with all others, and when it was first opened, by the wall clock; null before.
+    /// </summary>
     public DateTimeOffset? LastAgreement { get; set; }
 
     /// <inheritdoc cref="LastAgreement"/>
@@ -47,11 +50,25 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
             Lsn = figures.LastLsn,
             Applied = figures.LastLsn,
             Detail = (figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusReason)
-                ?? (standing.IsJoined ? standing.NeedsRepair ? "it may lack something and is compared with the others" : null : "it joins the partition"),
+                ?? (
+                    standing.IsJoined
+                        ? standing.NeedsRepair
+                            ? "it may lack something and is compared with the others"
+                            : null
+                        : "it joins the partition"
+                ),
             Keys = figures.Keys,
             Bytes = figures.Bytes,
             Eventual = new EventualReplicaReport(
-                standing.Epoch, standing.IsJoined, standing.NeedsRepair, figures.Root, figures.Conflicted, figures.Mortal, figures.Conflicts, LastAgreement),
+                standing.Epoch,
+                standing.IsJoined,
+                standing.NeedsRepair,
+                figures.Root,
+                figures.Conflicted,
+                figures.Mortal,
+                figures.Conflicts,
+                LastAgreement
+            ),
         };
     }
 

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// Remembers the heirs that were not elected. A node can take records and still lose every election, for example if its own connections are blocked. A leader that
-/// hands over to it again and again leaves the range without a leader nearly all the time.
+/// Remembers the heirs that were not elected. A node can take records and still lose every election, for example if its
+/// own connections are blocked. A leader that hands over to it again and again leaves the range without a leader nearly
+/// all the time.
 /// </summary>
 internal sealed class FailedHeirs(TimeProvider time)
 {
@@ -32,6 +33,7 @@ internal sealed class FailedHeirs(TimeProvider time)
     public bool MustWait(RangeId range, string heir)
     {
         lock (_gate)
-            return _failed.TryGetValue((range, heir), out var failed) && time.GetElapsedTime(failed.At) < Pauses.After(failed.Count);
+            return _failed.TryGetValue((range, heir), out var failed)
+                && time.GetElapsedTime(failed.At) < Pauses.After(failed.Count);
     }
 }

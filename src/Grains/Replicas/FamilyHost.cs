@@ -10,10 +10,12 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// This node's replicas of one family. Each one's <see cref="ReplicaLife"/> decides what is done with it; here that is done, one step after the other. What
-/// differs between the families is left to the derived class.
+/// This node's replicas of one family. Each one's <see cref="ReplicaLife"/> decides what is done with it; here that is
+/// done, one step after the other. What differs between the families is left to the derived class.
 /// </summary>
-internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time) : IFamilyHost, ILifecycleParticipant<ISiloLifecycle>
+internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time)
+    : IFamilyHost,
+        ILifecycleParticipant<ISiloLifecycle>
     where TSlot : FamilySlot
 {
     private readonly ConcurrentDictionary<RangeId, TSlot> _slots = new();
@@ -23,14 +25,17 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
 
     protected TimeProvider Time => time;
 
-    /// <summary>When the data directory became this process's own: from then on nobody else grants anything on its replicas.</summary>
+    /// <summary>
+    /// When the data directory became this process's own: from then on nobody else grants anything on its replicas.
+    /// </summary>
     protected long Started { get; private set; } = time.GetTimestamp();
 
     /// <summary>Replicas in memory.</summary>
     public IEnumerable<TSlot> Open => _slots.Select(slot => slot.Value).Where(slot => slot.Logged is not null);
 
     /// <summary>Stops after the grains and before the data directory is given back.</summary>
-    public void Participate(ISiloLifecycle observer) => observer.Subscribe(GetType().Name, NodeStage.Replicas, StartAsync, StopAsync);
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(GetType().Name, NodeStage.Replicas, StartAsync, StopAsync);
 
     public async Task UnloadAsync(RangeId range, CancellationToken cancellationToken)
     {
@@ -50,8 +55,12 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
 
     public async Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch)
     {
-        // Asked now, so that an earlier leader disturbs nothing, and again when the replica is closed: until then it may promise.
-        if (storage.FindReplica(range)?.Id == replica && await Task.Run(() => WhyKept(range, replica, epoch)) is { } refused)
+        // Asked now, so that an earlier leader disturbs nothing, and again when the replica is closed: until then it
+        // may promise.
+        if (
+            storage.FindReplica(range)?.Id == replica
+            && await Task.Run(() => WhyKept(range, replica, epoch)) is { } refused
+        )
             return refused;
         if (storage.FindReplica(range)?.Id != replica && !storage.RetireReplica(range, replica))
             return null;
@@ -78,7 +87,12 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
 
     public ReplicaReport Report(RangeId range, Guid replica)
     {
-        var idle = new ReplicaReport { Range = range, Replica = replica, State = ReplicaState.Idle };
+        var idle = new ReplicaReport
+        {
+            Range = range,
+            Replica = replica,
+            State = ReplicaState.Idle,
+        };
         return FindSlot(range) is not { } slot ? idle
             : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
             : slot.Report(idle, isDiskFull: storage.Room.WhyFull is not null);
@@ -98,9 +112,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
     protected abstract Task EndServiceAsync(TSlot slot);
 
     /// <summary>Ends an attempt to lead, which might keep the turn for long.</summary>
-    protected virtual void Abort(TSlot slot)
-    {
-    }
+    protected virtual void Abort(TSlot slot) { }
 
     /// <summary>In the turn.</summary>
     protected virtual Task EndLeadershipAsync(TSlot slot) => Task.CompletedTask;
@@ -114,7 +126,9 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
         slot.Checkpoints = new CheckpointTurn((pace, token) => WriteCheckpoint(slot, pace, token), time);
-        await Task.Run(() => slot.Life.Open(byLeader, () => OpenFiles(slot), () => storage.TryDiscardDamaged(slot.Range)));
+        await Task.Run(() =>
+            slot.Life.Open(byLeader, () => OpenFiles(slot), () => storage.TryDiscardDamaged(slot.Range))
+        );
     }
 
     /// <summary>In the turn.</summary>
@@ -144,11 +158,18 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         return Task.WhenAll(_slots.Keys.Select(range => UnloadAsync(range, cancellationToken)).ToList());
     }
 
-    private Failure? WhyKept(RangeId range, Guid replica, Epoch epoch) => storage.FindPromisedEpoch(range) > epoch
-        ? Failure.NotApplied(ErrorCode.Unavailable, $"replica {replica} of range {range} has promised an epoch above {epoch.Value}: another leader decides")
-        : null;
+    private Failure? WhyKept(RangeId range, Guid replica, Epoch epoch) =>
+        storage.FindPromisedEpoch(range) > epoch
+            ? Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"replica {replica} of range {range} has promised an epoch above {epoch.Value}: another leader decides"
+            )
+            : null;
 
-    /// <summary>Closes the replica and deletes it, where <paramref name="tryDelete"/> does. Otherwise it is opened again when somebody needs it.</summary>
+    /// <summary>
+    /// Closes the replica and deletes it, where <paramref name="tryDelete"/> does. Otherwise it is opened again when
+    /// somebody needs it.
+    /// </summary>
     private async Task RemoveAsync(RangeId range, Func<bool> tryDelete)
     {
         var slot = SlotOf(range);
@@ -180,7 +201,8 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         }
         catch (Exception exception) when (exception is IOException or WalBrokenException or ObjectDisposedException)
         {
-            if (exception is not DiskFullException || storage.Room.WhyFull is null) // a full disk is told once for the node
+            // A full disk is told once for the node.
+            if (exception is not DiskFullException || storage.Room.WhyFull is null)
                 TellCheckpointFailed(slot.Range, exception.Message);
             return null;
         }

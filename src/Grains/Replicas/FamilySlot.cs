@@ -6,7 +6,10 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in its <see cref="Turn"/>.</summary>
+/// <summary>
+/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in
+/// its <see cref="Turn"/>.
+/// </summary>
 #pragma warning disable CA1001 // Nothing unmanaged behind its fields, and callers may wait on a slot that was just removed.
 internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 #pragma warning restore CA1001
@@ -28,7 +31,10 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     public abstract TimeSpan IdleFor { get; }
 
     /// <summary>Why the replica is broken; null when it is not.</summary>
-    public Failure? Broken => life.BrokenReason is { } reason ? Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}") : null;
+    public Failure? Broken =>
+        life.BrokenReason is { } reason
+            ? Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}")
+            : null;
 
     /// <summary>Completes what is reported of an idle replica, where this one is in memory.</summary>
     /// <param name="idle">The report of an idle one.</param>

@@ -5,9 +5,10 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// Sends the heartbeats of this node's leaders to the replicas of one other node. A few calls are under way at a time; heartbeats that come meanwhile go together in
-/// the next. So an idle range costs one entry in a message, and a slow call does not delay the others. A lease counts from when its heartbeat was made, so waiting
-/// here shortens it and never lengthens it.
+/// Sends the heartbeats of this node's leaders to the replicas of one other node. A few calls are under way at a time;
+/// heartbeats that come meanwhile go together in the next. So an idle range costs one entry in a message, and a slow
+/// call does not delay the others. A lease counts from when its heartbeat was made, so waiting here shortens it and
+/// never lengthens it.
 /// </summary>
 internal sealed class Heartbeats(Func<INodeGrain?> find)
 {
@@ -23,7 +24,8 @@ internal sealed class Heartbeats(Func<INodeGrain?> find)
     /// <returns>The replica's answer; null when there is none.</returns>
     public Task<AppendAnswer?> SendAsync(RangeId range, AppendRequest heartbeat)
     {
-        var answer = new TaskCompletionSource<AppendAnswer?>(TaskCreationOptions.RunContinuationsAsynchronously); // what one range commits because of it must not delay the next answer
+        // What one range commits because of it must not delay the next answer.
+        var answer = new TaskCompletionSource<AppendAnswer?>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             _waiting.Enqueue(new Waiting(new RangeHeartbeat(range, heartbeat), answer));
@@ -68,7 +70,12 @@ internal sealed class Heartbeats(Func<INodeGrain?> find)
     {
         try
         {
-            return find() is { } node && await node.HeartbeatAsync(heartbeats) is { } answers && answers.Length == heartbeats.Length ? answers : null;
+            return
+                find() is { } node
+                && await node.HeartbeatAsync(heartbeats) is { } answers
+                && answers.Length == heartbeats.Length
+                ? answers
+                : null;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

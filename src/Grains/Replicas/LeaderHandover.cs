@@ -5,24 +5,33 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// Hands leadership to another node, the heir: (1) the heir catches up for a moment; (2) the leader takes nothing new, finishes what it has taken, and releases its
-/// lease with the heir's name, so that calls go there; (3) the heir is asked to campaign. If it is not elected, any replica may lead. After a crash in between
-/// the range has no leader until a call, or the care of another node, starts an election.
+/// Hands leadership to another node, the heir: (1) the heir catches up for a moment; (2) the leader takes nothing new,
+/// finishes what it has taken, and releases its lease with the heir's name, so that calls go there; (3) the heir is
+/// asked to campaign. If it is not elected, any replica may lead. After a crash in between the range has no leader
+/// until a call, or the care of another node, starts an election.
 /// </summary>
 internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>How long the leader waits until the heir has everything. A candidate that lacks records fetches them while nobody can write.</summary>
+    /// <summary>
+    /// How long the leader waits until the heir has everything. A candidate that lacks records fetches them while
+    /// nobody can write.
+    /// </summary>
     private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(2);
 
     /// <summary>The same for a transfer that can be given up; the old leader then stays.</summary>
     private static readonly TimeSpan TransferPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an heir may take to be elected; an election takes milliseconds when the lease is released.</summary>
+    /// <summary>
+    /// How long an heir may take to be elected; an election takes milliseconds when the lease is released.
+    /// </summary>
     private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Hands over, even if the heir still lacks records. Returns when the leadership has ended, without waiting for the heir's election.</summary>
+    /// <summary>
+    /// Hands over, even if the heir still lacks records. Returns when the leadership has ended, without waiting for the
+    /// heir's election.
+    /// </summary>
     public async Task RunAsync(RangeLeader leader, string heir, CancellationToken cancellationToken)
     {
         await EndAsync(leader, heir, cancellationToken);
@@ -52,7 +61,10 @@ internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrai
     {
         try
         {
-            return await grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, name).ToString()).StandAsync().WaitAsync(ElectionPatience, time, cancellationToken);
+            return await grains
+                .GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, name).ToString())
+                .StandAsync()
+                .WaitAsync(ElectionPatience, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
@@ -69,7 +81,12 @@ internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrai
             await grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync();
     }
 
-    private async Task<bool> CatchesUpAsync(RangeLeader leader, string heir, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<bool> CatchesUpAsync(
+        RangeLeader leader,
+        string heir,
+        TimeSpan patience,
+        CancellationToken cancellationToken
+    )
     {
         var started = time.GetTimestamp();
         while (leader is { IsStopped: false, HasLease: true })
@@ -85,5 +102,6 @@ internal sealed class LeaderHandover(ReplicaHost host, FailedHeirs failed, IGrai
     }
 
     private static bool HasEverything(RangeLeader leader, string heir) =>
-        Array.Find(leader.Configuration.Voters, voter => voter.Node == heir) is { } voter && leader.IsCaughtUp(voter.Id);
+        Array.Find(leader.Configuration.Voters, voter => voter.Node == heir) is { } voter
+        && leader.IsCaughtUp(voter.Id);
 }

@@ -7,20 +7,35 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// One way to a range's leader on another node, with the calls that are under way on it. If none of them is answered for a while and another node leads, they
-/// all end with a <see cref="LeaderReplacedException"/>, and their callers go to the successor. One timer watches all calls, and none runs while there are none.
+/// One way to a range's leader on another node, with the calls that are under way on it. If none of them is answered
+/// for a while and another node leads, they all end with a <see cref="LeaderReplacedException"/>, and their callers go
+/// to the successor. One timer watches all calls, and none runs while there are none.
 /// </summary>
 /// <param name="range">The range.</param>
 /// <param name="node">The node at the end of the way; null if the grain directory decides.</param>
 /// <param name="grain">The grain that is called.</param>
-/// <param name="isReplaced">Whether another node is known to lead. Gets this route, and how long it has been silent beyond its patience.</param>
+/// <param name="isReplaced">
+/// Whether another node is known to lead. Gets this route, and how long it has been silent beyond its patience.
+/// </param>
 /// <param name="time">Source of durations.</param>
-internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, Func<LeaderRoute, TimeSpan, bool> isReplaced, TimeProvider time) : IKeyRange
+internal sealed class LeaderRoute(
+    RangeId range,
+    string? node,
+    IKeyRange grain,
+    Func<LeaderRoute, TimeSpan, bool> isReplaced,
+    TimeProvider time
+) : IKeyRange
 {
-    /// <summary>A leader that hands over still answers what it has taken. Its successor is known sooner than that, and the successor of a silent one later.</summary>
+    /// <summary>
+    /// A leader that hands over still answers what it has taken. Its successor is known sooner than that, and the
+    /// successor of a silent one later.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Where the directory decides, the successor may be the very node that works on a slow call. So the grain is asked for a sign of life first.</summary>
+    /// <summary>
+    /// Where the directory decides, the successor may be the very node that works on a slow call. So the grain is asked
+    /// for a sign of life first.
+    /// </summary>
     private static readonly TimeSpan ProbePatience = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
@@ -52,11 +67,16 @@ internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, 
         set => _hasFailed = value;
     }
 
-    /// <summary>For how long calls have ended without an answer, as those to a killed node do at once; null if the last one got an answer.</summary>
-    public TimeSpan? UnreachableFor => Volatile.Read(ref _unreachableSince) is var since and not 0 ? time.GetElapsedTime(since) : null;
+    /// <summary>
+    /// For how long calls have ended without an answer, as those to a killed node do at once; null if the last one got
+    /// an answer.
+    /// </summary>
+    public TimeSpan? UnreachableFor =>
+        Volatile.Read(ref _unreachableSince) is var since and not 0 ? time.GetElapsedTime(since) : null;
 
     /// <remarks>A write without an id or a key cannot be repeated, so it waits for this leader's answer.</remarks>
-    public ValueTask<WriteResult> WriteAsync(RangeWrite request) => CallAsync(grain.WriteAsync(request), isWatched: !request.Id.IsNone || request.Idempotency is not null);
+    public ValueTask<WriteResult> WriteAsync(RangeWrite request) =>
+        CallAsync(grain.WriteAsync(request), isWatched: !request.Id.IsNone || request.Idempotency is not null);
 
     public ValueTask<ReadResult> ReadAsync(RangeRead request) => CallAsync(grain.ReadAsync(request));
 
@@ -140,13 +160,15 @@ internal sealed class LeaderRoute(RangeId range, string? node, IKeyRange grain, 
         }
     }
 
-    /// <summary>Runs while calls wait. It begins with the gate, and continues without it, off the caller's scheduler.</summary>
+    /// <summary>
+    /// Runs while calls wait. It begins with the gate, and continues without it, off the caller's scheduler.
+    /// </summary>
     private async Task WatchAsync()
     {
         using var replaced = new CancellationTokenSource();
         _replaced = replaced.Token;
         (Task Answer, long Sent)? probe = null;
-        for (var pause = Patience; ;)
+        for (var pause = Patience; ; )
         {
             await Task.Delay(pause, time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             TimeSpan overdue;

@@ -6,15 +6,18 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// Finds leaders in the reports of other nodes, for ranges of which this node's replicas know nothing. Nobody waits for a report: a look uses those that have
-/// arrived, and asks for new ones. One report serves all ranges, so a node that hangs with many ranges causes no more calls than with one.
+/// Finds leaders in the reports of other nodes, for ranges of which this node's replicas know nothing. Nobody waits for
+/// a report: a look uses those that have arrived, and asks for new ones. One report serves all ranges, so a node that
+/// hangs with many ranges causes no more calls than with one.
 /// </summary>
 internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>The pause between a node's report and the request for its next one.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>An older report says nothing. A caller that looks once a second still finds the report that it asked for.</summary>
+    /// <summary>
+    /// An older report says nothing. A caller that looks once a second still finds the report that it asked for.
+    /// </summary>
     private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(1.5);
 
     private readonly Lock _gate = new();
@@ -30,11 +33,24 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
     /// <returns>The node that leads in the newest epoch. If none leads or campaigns: the first that could.</returns>
     public (string? Leader, string? Candidate) Look(RangeDescriptor range)
     {
-        var replicas = range.Nodes.Select(node => (Node: node, Replica: ReportOf(node)?.GetValueOrDefault(range.Id))).Where(found => found.Replica is not null).ToList();
-        var leaders = replicas.Where(found => found.Replica!.Role == ReplicaRole.Leader).OrderByDescending(found => found.Replica!.Epoch).ToList();
+        var replicas = range
+            .Nodes.Select(node => (Node: node, Replica: ReportOf(node)?.GetValueOrDefault(range.Id)))
+            .Where(found => found.Replica is not null)
+            .ToList();
+        var leaders = replicas
+            .Where(found => found.Replica!.Role == ReplicaRole.Leader)
+            .OrderByDescending(found => found.Replica!.Epoch)
+            .ToList();
         if (leaders is [var newest, ..])
             return (newest.Replica!.Epoch > Epoch.Zero ? newest.Node : null, null); // a candidate has no epoch yet
-        return (null, live.FirstToLead(replicas.Where(found => found.Replica!.State is not (ReplicaState.Broken or ReplicaState.Recovering)).Select(found => found.Node)));
+        return (
+            null,
+            live.FirstToLead(
+                replicas
+                    .Where(found => found.Replica!.State is not (ReplicaState.Broken or ReplicaState.Recovering))
+                    .Select(found => found.Node)
+            )
+        );
     }
 
     private Dictionary<RangeId, ReplicaReport>? ReportOf(string node)
@@ -61,7 +77,9 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
         {
             // Off the caller's scheduler: the report is shared, and must not wait for one grain's turns.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var replicas = (await grains.GetGrain<INodeGrain>(node).ReportAsync()).Replicas.ToDictionary(replica => replica.Range);
+            var replicas = (await grains.GetGrain<INodeGrain>(node).ReportAsync()).Replicas.ToDictionary(replica =>
+                replica.Range
+            );
             lock (_gate)
                 _reports[node] = new(replicas, time.GetTimestamp());
         }

@@ -4,8 +4,16 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>Tells all leaders of the node several times per heartbeat that time passes: they send heartbeats, try again, and end waits.</summary>
-internal sealed class LeaderTicks(ReplicaHost host, ReplicationOptions options, TimeProvider time, ILogger<LeaderTicks> logger) : BackgroundLoop
+/// <summary>
+/// Tells all leaders of the node several times per heartbeat that time passes: they send heartbeats, try again, and end
+/// waits.
+/// </summary>
+internal sealed class LeaderTicks(
+    ReplicaHost host,
+    ReplicationOptions options,
+    TimeProvider time,
+    ILogger<LeaderTicks> logger
+) : BackgroundLoop
 {
     /// <summary>Ticks per heartbeat interval.</summary>
     private const int PerHeartbeat = 4;

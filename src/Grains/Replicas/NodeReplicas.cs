@@ -17,11 +17,20 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
     public IFamilyHost HostOf(RangeId range) => HostOf(storage.FindReplica(range));
 
     /// <summary>What the node has, without loading anything.</summary>
-    public NodeReport Report() => new(
-        storage.Identity.Incarnation.ToString(),
-        [.. storage.Replicas.Select(replica => HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id))]);
+    public NodeReport Report() =>
+        new(
+            storage.Identity.Incarnation.ToString(),
+            [
+                .. storage.Replicas.Select(replica =>
+                    HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id)
+                ),
+            ]
+        );
 
-    /// <summary>The sizes of the replicas, without loading any. Callers share a look at the files that is under way, so a slow disk holds one thread.</summary>
+    /// <summary>
+    /// The sizes of the replicas, without loading any. Callers share a look at the files that is under way, so a slow
+    /// disk holds one thread.
+    /// </summary>
     public Task<ReplicaSize[]> MeasureAsync()
     {
         lock (_gate)
@@ -33,9 +42,11 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
         var open = Open.ToLookup(slot => slot.Range.Value, slot => slot.Logged);
         return
         [
-            .. storage.Replicas.Select(replica => open[replica.Key].FirstOrDefault()?.Size is var (keys, bytes)
-                ? new ReplicaSize(replica.Value.Id, keys, bytes)
-                : new ReplicaSize(replica.Value.Id, Keys: null, storage.EstimateBytes(new RangeId(replica.Key)))),
+            .. storage.Replicas.Select(replica =>
+                open[replica.Key].FirstOrDefault()?.Size is var (keys, bytes)
+                    ? new ReplicaSize(replica.Value.Id, keys, bytes)
+                    : new ReplicaSize(replica.Value.Id, Keys: null, storage.EstimateBytes(new RangeId(replica.Key)))
+            ),
         ];
     }
 

@@ -33,19 +33,35 @@ internal static partial class ReplicaHostLog
     [LoggerMessage(1308, LogLevel.Information, "range {Range}: handing leadership to node {Node}")]
     public static partial void HandingOver(ILogger logger, RangeId range, string node);
 
-    [LoggerMessage(1309, LogLevel.Error, "the care of this node's replicas failed in one round; the next round continues")]
+    [LoggerMessage(
+        1309,
+        LogLevel.Error,
+        "the care of this node's replicas failed in one round; the next round continues"
+    )]
     public static partial void RoundFailed(ILogger logger, Exception exception);
 
-    [LoggerMessage(1310, LogLevel.Warning, "range {Range}: this leader has no quorum; leaving the range to another node")]
+    [LoggerMessage(
+        1310,
+        LogLevel.Warning,
+        "range {Range}: this leader has no quorum; leaving the range to another node"
+    )]
     public static partial void GivingUp(ILogger logger, RangeId range);
 
     [LoggerMessage(1311, LogLevel.Warning, "range {Range}: its row in the meta range is outdated: {Reason}")]
     public static partial void NotRecorded(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1313, LogLevel.Warning, "range {Range}: the broken replica on this node was opened again and is whole; it had failed because: {Reason}")]
+    [LoggerMessage(
+        1313,
+        LogLevel.Warning,
+        "range {Range}: the broken replica on this node was opened again and is whole; it had failed because: {Reason}"
+    )]
     public static partial void Reopened(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1312, LogLevel.Information, "handed {Count} leaderships over in {Milliseconds} ms; {Left} of the ranges have no leader yet")]
+    [LoggerMessage(
+        1312,
+        LogLevel.Information,
+        "handed {Count} leaderships over in {Milliseconds} ms; {Left} of the ranges have no leader yet"
+    )]
     public static partial void Drained(ILogger logger, int count, long milliseconds, int left);
 
     [LoggerMessage(1315, LogLevel.Information, "range {Range}: moving from {Old} to {New}")]
@@ -57,7 +73,11 @@ internal static partial class ReplicaHostLog
     [LoggerMessage(1317, LogLevel.Error, "range {Range}: a tick of its leader failed; the next tick continues")]
     public static partial void TickFailed(ILogger logger, Exception exception, RangeId range);
 
-    [LoggerMessage(1318, LogLevel.Warning, "range {Range}: the change of its voters {Voters} is not finished yet: {Reason}")]
+    [LoggerMessage(
+        1318,
+        LogLevel.Warning,
+        "range {Range}: the change of its voters {Voters} is not finished yet: {Reason}"
+    )]
     public static partial void NotFinished(ILogger logger, RangeId range, string voters, string reason);
 
     [LoggerMessage(1314, LogLevel.Error, "a request to a range failed unexpectedly")]

@@ -14,7 +14,10 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>This node's replicas of strong ranges, voters and readers. The replica's grain and the range's leader share one; leadership begins and ends without closing a file.</summary>
+/// <summary>
+/// This node's replicas of strong ranges, voters and readers. The replica's grain and the range's leader share one;
+/// leadership begins and ends without closing a file.
+/// </summary>
 internal sealed class ReplicaHost(
     NodeOptions node,
     NodeStorage storage,
@@ -24,7 +27,8 @@ internal sealed class ReplicaHost(
     ReplicationOptions options,
     ITransactionRecovery recovery,
     TimeProvider time,
-    ILogger<ReplicaHost> logger) : FamilyHost<ReplicaSlot>(storage, time)
+    ILogger<ReplicaHost> logger
+) : FamilyHost<ReplicaSlot>(storage, time)
 {
     private readonly ReplicationOptions _options = options with { Pace = new TransferPace(time) };
     private readonly Channel<RangeId> _splits = Channel.CreateUnbounded<RangeId>();
@@ -38,7 +42,9 @@ internal sealed class ReplicaHost(
     /// <summary>The node is being stopped: it leads nothing more, and goes on as a follower until its end.</summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>The node has lost its cluster: it leads nothing more, and its leaders wait for no quorum when they stop.</summary>
+    /// <summary>
+    /// The node has lost its cluster: it leads nothing more, and its leaders wait for no quorum when they stop.
+    /// </summary>
     public void LeaveAtOnce()
     {
         IsLeaving = true;
@@ -54,21 +60,38 @@ internal sealed class ReplicaHost(
     public ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> FindAsync(RangeId range, Guid replica, bool byLeader)
     {
         var slot = FindSlot(range);
-        if (byLeader && slot is not null && Volatile.Read(ref slot.FrozenUntil) is > 0 and var until && Time.GetTimestamp() < until)
+        if (
+            byLeader
+            && slot is not null
+            && Volatile.Read(ref slot.FrozenUntil) is > 0 and var until
+            && Time.GetTimestamp() < until
+        )
             return new((null, false));
         if (slot is { Acceptor: { } open, Life.BrokenReason: null })
             return new(open.Id == replica ? (open, false) : (null, true));
-        return Storage.FindReplica(range) is { IsEventual: false } entry && entry.Id == replica ? OpenAsync(SlotOf(range), byLeader) : new((null, true));
+        return Storage.FindReplica(range) is { IsEventual: false } entry && entry.Id == replica
+            ? OpenAsync(SlotOf(range), byLeader)
+            : new((null, true));
     }
 
-    /// <summary>This node's replica, whichever it is, opened where it is idle; null when there is none that can be used.</summary>
+    /// <summary>
+    /// This node's replica, whichever it is, opened where it is idle; null when there is none that can be used.
+    /// </summary>
     public async ValueTask<ReplicaAcceptor?> FindAsync(RangeId range) =>
-        Storage.FindReplica(range) is { IsOpened: true, IsEventual: false } entry ? (await FindAsync(range, entry.Id, byLeader: false)).Acceptor : null;
+        Storage.FindReplica(range) is { IsOpened: true, IsEventual: false } entry
+            ? (await FindAsync(range, entry.Id, byLeader: false)).Acceptor
+            : null;
 
-    /// <summary>Keeps records and snapshots away from a replica for a time, which may be infinite. It is never shortened, but a restart ends it.</summary>
+    /// <summary>
+    /// Keeps records and snapshots away from a replica for a time, which may be infinite. It is never shortened, but a
+    /// restart ends it.
+    /// </summary>
     public void Freeze(RangeId range, TimeSpan span)
     {
-        var until = span == Timeout.InfiniteTimeSpan ? long.MaxValue : Time.GetTimestamp() + (long)(span.TotalSeconds * Time.TimestampFrequency);
+        var until =
+            span == Timeout.InfiniteTimeSpan
+                ? long.MaxValue
+                : Time.GetTimestamp() + (long)(span.TotalSeconds * Time.TimestampFrequency);
         ref var frozen = ref SlotOf(range).FrozenUntil;
         for (var known = Volatile.Read(ref frozen); known < until; known = Volatile.Read(ref frozen))
             Interlocked.CompareExchange(ref frozen, until, known);
@@ -77,16 +100,24 @@ internal sealed class ReplicaHost(
     /// <summary>This node's replica where it is in memory; null where it is not.</summary>
     public ReplicaAcceptor? FindOpen(RangeId range) => FindSlot(range)?.Acceptor;
 
-    /// <summary>Leads the range. A leader that serves goes on; otherwise this node campaigns. Callers on this node find the leader from then on.</summary>
+    /// <summary>
+    /// Leads the range. A leader that serves goes on; otherwise this node campaigns. Callers on this node find the
+    /// leader from then on.
+    /// </summary>
     /// <param name="descriptor">The range.</param>
     /// <param name="partitioning">Of its keyspace.</param>
     /// <param name="activation">What is to end with the leadership; null for nothing.</param>
     /// <returns>The leader; or why there is none, and the node that should lead instead where one is known.</returns>
     public async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
-        RangeDescriptor descriptor, KeyspacePartitioning partitioning, IGrainContext? activation)
+        RangeDescriptor descriptor,
+        KeyspacePartitioning partitioning,
+        IGrainContext? activation
+    )
     {
         var slot = SlotOf(descriptor.Id);
-        var isCold = slot.Replica is not { IsLoaded: true } && Interlocked.CompareExchange(ref slot.ColdStartSince, Time.GetTimestamp(), 0) == 0;
+        var isCold =
+            slot.Replica is not { IsLoaded: true }
+            && Interlocked.CompareExchange(ref slot.ColdStartSince, Time.GetTimestamp(), 0) == 0;
         try
         {
             return await LeadAsync(slot, descriptor, partitioning, activation);
@@ -98,9 +129,14 @@ internal sealed class ReplicaHost(
         }
     }
 
-    /// <summary>For how long an attempt to lead has been running that began without the replica's state in memory; zero if none runs.</summary>
+    /// <summary>
+    /// For how long an attempt to lead has been running that began without the replica's state in memory; zero if none
+    /// runs.
+    /// </summary>
     public TimeSpan ColdStartFor(RangeId range) =>
-        FindSlot(range) is { } slot && Volatile.Read(ref slot.ColdStartSince) is var since and not 0 ? Time.GetElapsedTime(since) : TimeSpan.Zero;
+        FindSlot(range) is { } slot && Volatile.Read(ref slot.ColdStartSince) is var since and not 0
+            ? Time.GetElapsedTime(since)
+            : TimeSpan.Zero;
 
     /// <summary>Ends the attempt of an activation that is given up.</summary>
     public void AbortLeading(RangeId range, IGrainContext activation)
@@ -112,7 +148,8 @@ internal sealed class ReplicaHost(
     /// <summary>Ends this leader's leadership. The replica stays, as a follower's.</summary>
     /// <param name="leader">Nothing happens when another leader took its place.</param>
     /// <param name="activation">Nothing happens either when another activation on this node took its place.</param>
-    public Task ReleaseAsync(RangeLeader leader, IGrainContext activation) => EndLeadershipAsync(leader, slot => slot.Activation == activation);
+    public Task ReleaseAsync(RangeLeader leader, IGrainContext activation) =>
+        EndLeadershipAsync(leader, slot => slot.Activation == activation);
 
     /// <summary>The same, whichever activation there is, and names the node that is to lead next.</summary>
     public Task HandOverAsync(RangeLeader leader, string heir) => EndLeadershipAsync(leader, _ => true, heir);
@@ -124,9 +161,14 @@ internal sealed class ReplicaHost(
             slot.Turn.Release();
     }
 
-    /// <summary>The replica's disk failed, or its leader's records contradict what is committed: it answers nothing until it is opened again.</summary>
+    /// <summary>
+    /// The replica's disk failed, or its leader's records contradict what is committed: it answers nothing until it is
+    /// opened again.
+    /// </summary>
     /// <param name="range">The range.</param>
-    /// <param name="acceptor">The replica, as it was open when that happened; one that was opened since is not concerned.</param>
+    /// <param name="acceptor">
+    /// The replica, as it was open when that happened; one that was opened since is not concerned.
+    /// </param>
     /// <param name="reason">What happened.</param>
     /// <param name="mayReopen">Whether opening it again may help.</param>
     public void MarkBroken(RangeId range, ReplicaAcceptor acceptor, string reason, bool mayReopen)
@@ -135,15 +177,16 @@ internal sealed class ReplicaHost(
             slot.Life.Break(reason, mayReopen);
     }
 
-    protected override ReplicaSlot NewSlot(RangeId range) => new(range, node.Name, new ReplicaLife(votes: true, Time, (news, reason) =>
-    {
-        if (news == LifeNews.Broken)
-            ReplicaHostLog.Broken(logger, range, reason);
-        else if (news == LifeNews.NotOpened)
-            ReplicaHostLog.NotOpened(logger, range, reason);
-        else
-            ReplicaHostLog.Reopened(logger, range, reason);
-    }));
+    protected override ReplicaSlot NewSlot(RangeId range) =>
+        new(range, node.Name, new ReplicaLife(votes: true, Time, (news, reason) =>
+            {
+                if (news == LifeNews.Broken)
+                    ReplicaHostLog.Broken(logger, range, reason);
+                else if (news == LifeNews.NotOpened)
+                    ReplicaHostLog.NotOpened(logger, range, reason);
+                else
+                    ReplicaHostLog.Reopened(logger, range, reason);
+            }));
 
     protected override void OpenFiles(ReplicaSlot slot)
     {
@@ -165,10 +208,15 @@ internal sealed class ReplicaHost(
 
     protected override Task EndLeadershipAsync(ReplicaSlot slot) => EndLeadershipAsync(slot, heir: "");
 
-    protected override void TellCheckpointFailed(RangeId range, string reason) => ReplicaHostLog.CheckpointFailed(logger, range, reason);
+    protected override void TellCheckpointFailed(RangeId range, string reason) =>
+        ReplicaHostLog.CheckpointFailed(logger, range, reason);
 
     private async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
-        ReplicaSlot slot, RangeDescriptor descriptor, KeyspacePartitioning partitioning, IGrainContext? activation)
+        ReplicaSlot slot,
+        RangeDescriptor descriptor,
+        KeyspacePartitioning partitioning,
+        IGrainContext? activation
+    )
     {
         using var turn = await slot.EnterAsync();
         if (slot.Life is { IsRetired: true } or { State: LifeState.Removed })
@@ -189,8 +237,21 @@ internal sealed class ReplicaHost(
             return (null, broken, null);
         if (slot.Acceptor is not { } acceptor)
             return Unavailable($"range {descriptor.Id} cannot be opened on node {node.Name}: {slot.Life.Problem}");
-        var leader = new RangeLeader(acceptor, transport.Of(descriptor.Id), new RangeLeaderOptions(
-            descriptor, partitioning, node.Name, node.Region, node.MaxValueBytes, Guid.NewGuid(), EventualHost.OnThreadPool, Time, recovery));
+        var leader = new RangeLeader(
+            acceptor,
+            transport.Of(descriptor.Id),
+            new RangeLeaderOptions(
+                descriptor,
+                partitioning,
+                node.Name,
+                node.Region,
+                node.MaxValueBytes,
+                Guid.NewGuid(),
+                EventualHost.OnThreadPool,
+                Time,
+                recovery
+            )
+        );
         slot.Activation = activation;
         slot.Leader = leader; // from now on it gets its ticks
         if (await loading.ElectAsync(leader) is { } refused)
@@ -214,17 +275,20 @@ internal sealed class ReplicaHost(
         }
         catch (Exception exception) when (exception is IOException or WalCorruptionException)
         {
-            ReplicaHostLog.NotOpened(logger, acceptor.Replica.Range, exception.Message); // the replica works without its hint
+            // The replica works without its hint.
+            ReplicaHostLog.NotOpened(logger, acceptor.Replica.Range, exception.Message);
         }
     }
 
-    private static (RangeLeader?, Failure?, string?) Unavailable(string why) => (null, Failure.NotApplied(ErrorCode.Unavailable, why), null);
+    private static (RangeLeader?, Failure?, string?) Unavailable(string why) =>
+        (null, Failure.NotApplied(ErrorCode.Unavailable, why), null);
 
     private async ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(ReplicaSlot slot, bool byLeader)
     {
         using (await slot.EnterAsync())
             await UseAsync(slot, byLeader);
-        return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost); // of a slot that was removed: nothing, for now
+        // Of a slot that was removed: nothing, for now.
+        return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost);
     }
 
     private async Task EndLeadershipAsync(RangeLeader leader, Func<ReplicaSlot, bool> mayEnd, string heir = "")
@@ -242,11 +306,15 @@ internal sealed class ReplicaHost(
         local.Remove(leader);
         await Task.Run(async () => await leader.HandOverAsync(heir));
         slot.Leader = null;
-        slot.Activation?.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationRequested, "its leadership ended"));
+        slot.Activation?.Deactivate(
+            new DeactivationReason(DeactivationReasonCode.ApplicationRequested, "its leadership ended")
+        );
         slot.Activation = null;
     }
 
-    /// <summary>A leader that was deposed makes room: its activation ends, the replica goes on as a follower's.</summary>
+    /// <summary>
+    /// A leader that was deposed makes room: its activation ends, the replica goes on as a follower's.
+    /// </summary>
     private async Task WatchAsync(ReplicaSlot slot, RangeLeader leader)
     {
         await leader.Ended;
@@ -257,15 +325,16 @@ internal sealed class ReplicaHost(
     }
 
     /// <summary>
-    /// Why this node has nothing to lead the range on, without opening anything. A replica that was never opened and does not know who
-    /// votes could not campaign anyway, and opening it would make it used.
+    /// Why this node has nothing to lead the range on, without opening anything. A replica that was never opened and
+    /// does not know who votes could not campaign anyway, and opening it would make it used.
     /// </summary>
     private string? WhyNoReplica(RangeDescriptor descriptor)
     {
         var (entry, wanted) = (Storage.FindReplica(descriptor.Id), descriptor.On(node.Name)?.Id ?? Guid.Empty);
         return entry is not { IsEventual: false } || (wanted != Guid.Empty && entry.Id != wanted)
-            ? $"node {node.Name} has no replica of range {descriptor.Id}, or another one than it should have"
-            : !entry.IsOpened && entry.Initial == RangeConfiguration.Unknown ? $"the replica of range {descriptor.Id} on node {node.Name} does not know who votes"
+                ? $"node {node.Name} has no replica of range {descriptor.Id}, or another one than it should have"
+            : !entry.IsOpened && entry.Initial == RangeConfiguration.Unknown
+                ? $"the replica of range {descriptor.Id} on node {node.Name} does not know who votes"
             : null;
     }
 }

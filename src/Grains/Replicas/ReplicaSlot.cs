@@ -17,24 +17,36 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// <summary>Campaigns or leads now; null when nobody does.</summary>
     public volatile RangeLeader? Leader;
 
-    /// <summary>The activation of the range's grain on this node, to be ended with <see cref="Leader"/>; null where the node leads without one.</summary>
+    /// <summary>
+    /// The activation of the range's grain on this node, to be ended with <see cref="Leader"/>; null where the node
+    /// leads without one.
+    /// </summary>
     public volatile IGrainContext? Activation;
 
     /// <summary>What the replica granted since the process began; outlives its closing. In the turn.</summary>
     public (Guid Replica, LeaseMemory Memory)? Leases;
 
-    /// <summary>Until when the replica takes nothing from a leader, as a timestamp of the time provider; zero if it does. Interlocked.</summary>
+    /// <summary>
+    /// Until when the replica takes nothing from a leader, as a timestamp of the time provider; zero if it does.
+    /// Interlocked.
+    /// </summary>
     public long FrozenUntil;
 
-    /// <summary>When an attempt to lead began that must open or load the replica first, as a timestamp of the time provider; zero if none runs. Interlocked.</summary>
+    /// <summary>
+    /// When an attempt to lead began that must open or load the replica first, as a timestamp of the time provider;
+    /// zero if none runs. Interlocked.
+    /// </summary>
     public long ColdStartSince;
 
     public RangeReplica? Replica => Acceptor?.Replica;
 
     public override ILoggedReplica? Logged => Replica;
 
-    /// <summary>A leader is idle when nobody asks it anything; a follower when its leader has stopped and falls silent.</summary>
-    public override TimeSpan IdleFor => Leader?.IdleFor ?? (Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor : TimeSpan.Zero);
+    /// <summary>
+    /// A leader is idle when nobody asks it anything; a follower when its leader has stopped and falls silent.
+    /// </summary>
+    public override TimeSpan IdleFor =>
+        Leader?.IdleFor ?? (Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor : TimeSpan.Zero);
 
     public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
     {

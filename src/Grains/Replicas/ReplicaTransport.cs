@@ -7,7 +7,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.</summary>
+/// <summary>
+/// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.
+/// </summary>
 internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
 {
     private readonly ConcurrentDictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
@@ -19,8 +21,7 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
     /// <summary>The other replicas of a range.</summary>
     public IReplicaTransport Of(RangeId range) => new OfRange(this, range);
 
-    private Heartbeats HeartbeatsTo(string node) =>
-        _heartbeats.GetOrAdd(node, NewHeartbeats);
+    private Heartbeats HeartbeatsTo(string node) => _heartbeats.GetOrAdd(node, NewHeartbeats);
 
     private Heartbeats NewHeartbeats(string node)
     {
@@ -33,15 +34,19 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
         /// <summary>By node; making a reference to a grain costs as much as a short call.</summary>
         private readonly ConcurrentDictionary<string, IReplicaGrain> _replicas = new(StringComparer.Ordinal);
 
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => CallAsync(to, request, static (grain, message) => grain.PromiseAsync(message));
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            CallAsync(to, request, static (grain, message) => grain.PromiseAsync(message));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => request.Records.IsEmpty
-            ? transport.HeartbeatsTo(to.Node).SendAsync(range, request)
-            : CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            request.Records.IsEmpty
+                ? transport.HeartbeatsTo(to.Node).SendAsync(range, request)
+                : CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => CallAsync(to, request, static (grain, message) => grain.FetchAsync(message));
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            CallAsync(to, request, static (grain, message) => grain.FetchAsync(message));
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => CallAsync(to, chunk, static (grain, message) => grain.ReceiveSnapshotAsync(message));
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            CallAsync(to, chunk, static (grain, message) => grain.ReceiveSnapshotAsync(message));
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice)
         {
@@ -49,11 +54,21 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
                 grain.ReleaseAsync(notice).Ignore();
         }
 
-        private IReplicaGrain? Find(string node) => transport.Live.Find(node) is null
-            ? null
-            : _replicas.GetOrAdd(node, static (name, own) => own.transport.Grains.GetGrain<IReplicaGrain>(new ReplicaKey(own.range, name).ToString()), (transport, range));
+        private IReplicaGrain? Find(string node) =>
+            transport.Live.Find(node) is null
+                ? null
+                : _replicas.GetOrAdd(
+                    node,
+                    static (name, own) =>
+                        own.transport.Grains.GetGrain<IReplicaGrain>(new ReplicaKey(own.range, name).ToString()),
+                    (transport, range)
+                );
 
-        private async Task<TAnswer?> CallAsync<TMessage, TAnswer>(ReplicaDescriptor to, TMessage message, Func<IReplicaGrain, TMessage, Task<TAnswer>> call)
+        private async Task<TAnswer?> CallAsync<TMessage, TAnswer>(
+            ReplicaDescriptor to,
+            TMessage message,
+            Func<IReplicaGrain, TMessage, Task<TAnswer>> call
+        )
             where TAnswer : class
         {
             try

@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// Decides when a replica reads its state into memory. A follower promises and appends without it, so its state can wait: leaders load their own first, elections
-/// on this node go first, and replicas on other nodes of the same machine get a moment too. One follower loads at a time, so that a node that has just started
-/// still answers.
+/// Decides when a replica reads its state into memory. A follower promises and appends without it, so its state can
+/// wait: leaders load their own first, elections on this node go first, and replicas on other nodes of the same machine
+/// get a moment too. One follower loads at a time, so that a node that has just started still answers.
 /// </summary>
 internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logger) : IDisposable
 {
@@ -35,28 +35,46 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
         }
     }
 
-    /// <summary>Loads a replica that was just opened, and applies what it knows to be committed, unless it is closed before its turn comes.</summary>
+    /// <summary>
+    /// Loads a replica that was just opened, and applies what it knows to be committed, unless it is closed before its
+    /// turn comes.
+    /// </summary>
     /// <param name="slot">Its place.</param>
     /// <param name="acceptor">The replica.</param>
     /// <param name="onBroken">Called with the reason when its state cannot be used.</param>
     public async Task LoadAsync(ReplicaSlot slot, ReplicaAcceptor acceptor, Action<string> onBroken)
     {
         await Task.Delay(Patience, time);
-        while (slot.Acceptor == acceptor && slot.Broken is null && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied))
+        while (
+            slot.Acceptor == acceptor
+            && slot.Broken is null
+            && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)
+        )
         {
             await _turn.WaitAsync();
             try
             {
-                for (var waited = TimeSpan.Zero; Volatile.Read(ref _elections) > 0 && waited < Patience; waited += Round)
+                for (
+                    var waited = TimeSpan.Zero;
+                    Volatile.Read(ref _elections) > 0 && waited < Patience;
+                    waited += Round
+                )
                     await Task.Delay(Round, time);
                 await Task.Run(acceptor.Load);
                 return;
             }
-            catch (Exception exception) when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
+            catch (Exception exception)
+                when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
             {
                 onBroken(exception.Message);
             }
-            catch (Exception exception) when (exception is ObjectDisposedException or IOException or LogReplacedException or LogTruncatedException)
+            catch (Exception exception)
+                when (exception
+                        is ObjectDisposedException
+                            or IOException
+                            or LogReplacedException
+                            or LogTruncatedException
+                )
             {
                 if (slot.Acceptor == acceptor)
                     ReplicaHostLog.NotOpened(logger, acceptor.Replica.Range, exception.Message);

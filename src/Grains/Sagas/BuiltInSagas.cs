@@ -7,8 +7,16 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>Stores the saga definitions that come with GrainDb as soon as their keyspace exists. Every node tries; the first one stores them.</summary>
-internal sealed class BuiltInSagas(IEnumerable<SagaDefinition> builtIn, SagaDefinitions definitions, TimeProvider time, ILogger<BuiltInSagas> logger) : BackgroundLoop
+/// <summary>
+/// Stores the saga definitions that come with GrainDb as soon as their keyspace exists. Every node tries; the first one
+/// stores them.
+/// </summary>
+internal sealed class BuiltInSagas(
+    IEnumerable<SagaDefinition> builtIn,
+    SagaDefinitions definitions,
+    TimeProvider time,
+    ILogger<BuiltInSagas> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -30,8 +38,7 @@ internal sealed class BuiltInSagas(IEnumerable<SagaDefinition> builtIn, SagaDefi
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        do
-            await StoreAsync(stopping);
+        do await StoreAsync(stopping);
         while (await _replaced.Reader.ReadAsync(stopping));
     }
 
@@ -42,7 +49,9 @@ internal sealed class BuiltInSagas(IEnumerable<SagaDefinition> builtIn, SagaDefi
             while (true)
             {
                 // A stopping node does not wait for the answer: the next start stores the same definitions again.
-                var answer = await definitions.PutAsync(definition, stamp: null, Patience, stopping).WaitAsync(stopping);
+                var answer = await definitions
+                    .PutAsync(definition, stamp: null, Patience, stopping)
+                    .WaitAsync(stopping);
                 if (answer.Failure is null)
                     break;
                 if (answer.Failure.Code == ErrorCode.SagaDefinitionExists)

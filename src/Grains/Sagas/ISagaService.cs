@@ -5,7 +5,10 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>One call of a service for a step of a saga. Everything except the attempt is the same over all attempts, nodes and restarts.</summary>
+/// <summary>
+/// One call of a service for a step of a saga. Everything except the attempt is the same over all attempts, nodes and
+/// restarts.
+/// </summary>
 /// <param name="Saga">The saga.</param>
 /// <param name="Step">The step. <c>{saga}/{step}</c> identifies the effect.</param>
 /// <param name="Action">The step's action, or its compensation.</param>
@@ -13,42 +16,61 @@ namespace GrainDb.Grains.Sagas;
 /// <param name="Input">The step's input, also for a compensation.</param>
 /// <param name="Attempt">The number of this attempt, from 1, for logs.</param>
 /// <param name="Timeout">How long the attempt may take.</param>
-internal sealed record SagaCall(string Saga, string Step, string Action, bool IsUndo, JsonElement Input, int Attempt, TimeSpan Timeout)
+internal sealed record SagaCall(
+    string Saga,
+    string Step,
+    string Action,
+    bool IsUndo,
+    JsonElement Input,
+    int Attempt,
+    TimeSpan Timeout
+)
 {
     /// <summary>When the saga was started. It distinguishes the saga from an earlier one with the same id.</summary>
     public DateTimeOffset StartedAt { get; init; }
 }
 
 /// <summary>
-/// Carries out steps of sagas. Calls may be repeated, late or out of order. The service makes one effect of them by the protocol in
-/// docs/protocols/participants.md. It returns failures as results, and throws only if it is cancelled.
+/// Carries out steps of sagas. Calls may be repeated, late or out of order. The service makes one effect of them by the
+/// protocol in docs/protocols/participants.md. It returns failures as results, and throws only if it is cancelled.
 /// </summary>
 internal interface ISagaService
 {
     /// <summary>The service's name in definitions.</summary>
     string Name { get; }
 
-    /// <summary>The service's actions, each with the action that undoes it, or null if nothing does. A definition that names other actions is refused.</summary>
+    /// <summary>
+    /// The service's actions, each with the action that undoes it, or null if nothing does. A definition that names
+    /// other actions is refused.
+    /// </summary>
     IReadOnlyDictionary<string, string?> Actions { get; }
 
     /// <summary>The input of a step whose definition has none. HTTP services get the saga's input unchanged.</summary>
     JsonElement InputOf(SagaState saga) => saga.Input;
 
-    /// <summary>Whether newly scheduled steps send their idempotency keys in quotes; see <see cref="Http.HttpKeyForms"/>.</summary>
+    /// <summary>
+    /// Whether newly scheduled steps send their idempotency keys in quotes; see <see cref="Http.HttpKeyForms"/>.
+    /// </summary>
     bool QuotesKeys => false;
 
     /// <summary>Carries out an action.</summary>
     Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Settles a step on a person's word, so that later calls of it have no effect. If <paramref name="isDone"/>, the step counts as done with
-    /// <paramref name="output"/>, otherwise as undone. An existing record stays. Returns null once the step is durably settled, otherwise the reason why not.
+    /// Settles a step on a person's word, so that later calls of it have no effect. If <paramref name="isDone"/>, the
+    /// step counts as done with <paramref name="output"/>, otherwise as undone. An existing record stays. Returns null
+    /// once the step is durably settled, otherwise the reason why not.
     /// </summary>
     Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Deletes the effect records of at most <see cref="Participants.Participant.MaxForgottenAtOnce"/> steps. Their sagas ended before the retention began, so
-    /// no call can need the records. Records written after <paramref name="cutoff"/> stay. Returns null once the records are durably deleted.
+    /// Deletes the effect records of at most <see cref="Participants.Participant.MaxForgottenAtOnce"/> steps. Their
+    /// sagas ended before the retention began, so no call can need the records. Records written after
+    /// <paramref name="cutoff"/> stay. Returns null once the records are durably deleted.
     /// </summary>
-    Task<Failure?> ForgetAsync(IReadOnlyList<(string Saga, string Step)> steps, Timestamp cutoff, CancellationToken cancellationToken);
+    Task<Failure?> ForgetAsync(
+        IReadOnlyList<(string Saga, string Step)> steps,
+        Timestamp cutoff,
+        CancellationToken cancellationToken
+    );
 }

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>The sagas whose own grains are active on this node, for nodes that cannot ask the grain directory.</summary>
+/// <summary>
+/// The sagas whose own grains are active on this node, for nodes that cannot ask the grain directory.
+/// </summary>
 internal sealed class RunningSagas
 {
     private readonly ConcurrentDictionary<string, bool> _ids = new(StringComparer.Ordinal);

@@ -11,13 +11,21 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Runs one saga: carries out the effects that its <see cref="SagaDriver"/> returns. All state is in the saga's log. The activation ends when the saga has
-/// ended, or has nothing to do for longer than <see cref="IdleLimit"/>; <see cref="SagaSupervisor"/> wakes it when something is due. The grain is reentrant,
-/// because requests must not wait for service calls. The driver allows for that. Another activation may append to the same log, so an answer that appends
-/// nothing rests on a look at the log's end.
+/// Runs one saga: carries out the effects that its <see cref="SagaDriver"/> returns. All state is in the saga's log.
+/// The activation ends when the saga has ended, or has nothing to do for longer than <see cref="IdleLimit"/>;
+/// <see cref="SagaSupervisor"/> wakes it when something is due. The grain is reentrant, because requests must not wait
+/// for service calls. The driver allows for that. Another activation may append to the same log, so an answer that
+/// appends nothing rests on a look at the log's end.
 /// </summary>
-internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions, SagaCalls calls, SagaHomes homes, IHostApplicationLifetime host, DatabaseTime time, ILogger logger)
-    : Grain, ISagaGrain, IDisposable
+internal abstract class SagaActivation(
+    SagaLog log,
+    SagaDefinitions definitions,
+    SagaCalls calls,
+    SagaHomes homes,
+    IHostApplicationLifetime host,
+    DatabaseTime time,
+    ILogger logger
+) : Grain, ISagaGrain, IDisposable
 {
     /// <summary>An activation with nothing to do for longer than this ends.</summary>
     private static readonly TimeSpan IdleLimit = TimeSpan.FromSeconds(30);
@@ -71,14 +79,19 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
 
     public Task PingAsync() => Task.CompletedTask;
 
-    public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) => ServeAsync(() => BeginAsync(start, timeout));
+    public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) =>
+        ServeAsync(() => BeginAsync(start, timeout));
 
     public Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken) =>
         ServeAsync(() => WatchAsync(rows, wait < LongestWait ? wait : LongestWait, cancellationToken));
 
-    public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) => ServeAsync(() => ObeyAsync(command, idempotency, timeout));
+    public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) =>
+        ServeAsync(() => ObeyAsync(command, idempotency, timeout));
 
-    /// <remarks>The supervisor also wakes sagas that are in a slow call. These need not read: their next append finds the rows of others.</remarks>
+    /// <remarks>
+    /// The supervisor also wakes sagas that are in a slow call. These need not read: their next append finds the rows
+    /// of others.
+    /// </remarks>
     public Task WakeAsync()
     {
         if (_driver.IsIdle)
@@ -88,9 +101,7 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
     }
 
     /// <summary>Called when the log has been read or appended to.</summary>
-    protected virtual void OnLogSeen()
-    {
-    }
+    protected virtual void OnLogSeen() { }
 
     /// <summary>Ends the activation after its requests, whatever the saga has to do.</summary>
     protected void Retire()
@@ -99,7 +110,10 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         Drive();
     }
 
-    /// <summary>Orleans holds new calls back while an activation ends, and it ends only after the running ones. So it must not begin to end during a request.</summary>
+    /// <summary>
+    /// Orleans holds new calls back while an activation ends, and it ends only after the running ones. So it must not
+    /// begin to end during a request.
+    /// </summary>
     private async Task<SagaAnswer> ServeAsync(Func<Task<SagaAnswer>> serve)
     {
         _requests++;
@@ -128,7 +142,17 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
             return SagaAnswer.Failed(unread);
         var input = JsonSerializer.Deserialize<JsonElement>(start.Input.Span);
         return await ProposeAsync(
-            done => SagaProposal.Start(Id, definition!, start.Version is not null && !start.IsSameOnAnyVersion, input, start.TraceParent, done), budget.Left);
+            done =>
+                SagaProposal.Start(
+                    Id,
+                    definition!,
+                    start.Version is not null && !start.IsSameOnAnyVersion,
+                    input,
+                    start.TraceParent,
+                    done
+                ),
+            budget.Left
+        );
     }
 
     private async Task<SagaAnswer> WatchAsync(int rows, TimeSpan wait, CancellationToken cancellationToken)
@@ -138,19 +162,36 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         if (look.Failure is not null)
             return look;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, host.ApplicationStopping);
-        while (_driver.State is { End: null } state && state.Rows <= rows && budget.Left is var left && left > TimeSpan.Zero && !_stopping.IsCancellationRequested)
+        while (
+            _driver.State is { End: null } state
+            && state.Rows <= rows
+            && budget.Left is var left
+            && left > TimeSpan.Zero
+            && !_stopping.IsCancellationRequested
+        )
         {
             var watcher = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _watchers.Add(watcher);
             DelayDeactivation(left);
-            await watcher.Task.WaitAsync(left, time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await watcher
+                .Task.WaitAsync(left, time, ending.Token)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
             _watchers.Remove(watcher);
             cancellationToken.ThrowIfCancellationRequested();
             if (host.ApplicationStopping.IsCancellationRequested)
-                return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "this node is stopping; the saga continues on another node")); // a waiting call would delay the stop
+                return SagaAnswer.Failed(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        "this node is stopping; the saga continues on another node"
+                    )
+                ); // a waiting call would delay the stop
         }
 
-        return _driver.State is { End: null } last && last.Rows <= rows ? await LookAsync(LogTimeout) : View(isRepeated: false);
+        return _driver.State is { End: null } last && last.Rows <= rows
+            ? await LookAsync(LogTimeout)
+            : View(isRepeated: false);
     }
 
     private async Task<SagaAnswer> ObeyAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout)
@@ -176,7 +217,9 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
     private async Task<SagaAnswer> LookAsync(TimeSpan timeout)
     {
         var budget = new TimeBudget(time, timeout);
-        return await CatchUpAsync(timeout) is { } unread ? SagaAnswer.Failed(unread) : await ProposeAsync(SagaProposal.Look, budget.Left);
+        return await CatchUpAsync(timeout) is { } unread
+            ? SagaAnswer.Failed(unread)
+            : await ProposeAsync(SagaProposal.Look, budget.Left);
     }
 
     /// <summary>Has the driver read the log again if another activation has appended to it.</summary>
@@ -211,13 +254,23 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
             return SagaAnswer.Failed(full);
         Drive();
         if (timeout > TimeSpan.Zero)
-            await ((Task)decided.Task).WaitAsync(timeout, time, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await ((Task)decided.Task)
+                .WaitAsync(timeout, time, _stopped)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
         if (!decided.Task.IsCompleted)
         {
             var isCertain = _driver.Withdraw(proposal);
-            return SagaAnswer.Failed(isCertain
-                ? _unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} did not answer in time")
-                : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the request may have taken effect, or may still do so; see the history of saga {Id}"));
+            return SagaAnswer.Failed(
+                isCertain
+                    ? _unusable
+                        ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} did not answer in time")
+                    : Failure.Unknown(
+                        ErrorCode.OutcomeUnknown,
+                        $"the request may have taken effect, or may still do so; see the history of saga {Id}"
+                    )
+            );
         }
 
         return await decided.Task switch
@@ -228,24 +281,45 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         };
     }
 
-    /// <summary>Settles a step at its service before the saga records it, so that delayed calls have no effect.</summary>
+    /// <summary>
+    /// Settles a step at its service before the saga records it, so that delayed calls have no effect.
+    /// </summary>
     private async Task<Failure?> SettleAsync(SagaCommand command, JsonElement output, TimeSpan timeout)
     {
         var budget = new TimeBudget(time, timeout);
         foreach (var (step, isUndo) in SagaCommands.ToSettle(command, _driver.State!))
         {
-            if (await calls.SettleAsync(_driver.State!, step, isUndo, command.Kind == SagaCommandKind.Skip, output, budget.Left) is { } why)
-                return Failure.Unknown(ErrorCode.OutcomeUnknown, $"step '{step.Step.Name}' may be settled at service '{step.Step.Service}' but not in the saga: {why}; repeat the request");
+            if (
+                await calls.SettleAsync(
+                    _driver.State!,
+                    step,
+                    isUndo,
+                    command.Kind == SagaCommandKind.Skip,
+                    output,
+                    budget.Left
+                ) is
+                { } why
+            )
+                return Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    $"step '{step.Step.Name}' may be settled at service '{step.Step.Service}' but not in the saga: "
+                        + $"{why}; repeat the request"
+                );
         }
 
         return null;
     }
 
-    private SagaAnswer View(bool isRepeated) => _driver.State is { } state
-        ? new SagaAnswer { Saga = SagaViews.ToView(state, Now), IsRepeated = isRepeated }
-        : SagaAnswer.Failed(_unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} is being read"));
+    private SagaAnswer View(bool isRepeated) =>
+        _driver.State is { } state
+            ? new SagaAnswer { Saga = SagaViews.ToView(state, Now), IsRepeated = isRepeated }
+            : SagaAnswer.Failed(
+                _unusable ?? Failure.NotApplied(ErrorCode.Unavailable, $"the log of saga {Id} is being read")
+            );
 
-    /// <summary>Lets the driver continue from its present state. Calls that are under way continue by themselves.</summary>
+    /// <summary>
+    /// Lets the driver continue from its present state. Calls that are under way continue by themselves.
+    /// </summary>
     private void Drive()
     {
         _hasBegun = _hasWork = true;
@@ -316,7 +390,12 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
             {
                 _driver.Loaded(read.Definition, read.Rows);
                 _unusable = null;
-                _foundOpen.UnionWith(_driver.State?.Steps.Where(step => step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing).Select(step => step.Step.Name) ?? []);
+                _foundOpen.UnionWith(
+                    _driver
+                        .State?.Steps.Where(step => step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing)
+                        .Select(step => step.Step.Name)
+                        ?? []
+                );
                 NotifyWatchers();
                 return;
             }
@@ -324,7 +403,10 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         catch (Exception exception) when (exception is InvalidDataException or JsonException)
         {
             SagasLog.Unusable(logger, exception, Id);
-            _unusable = Failure.NotApplied(ErrorCode.Internal, $"the log of saga {Id} cannot be used: {exception.Message}");
+            _unusable = Failure.NotApplied(
+                ErrorCode.Internal,
+                $"the log of saga {Id} cannot be used: {exception.Message}"
+            );
         }
 
         if (_unusable is null)
@@ -337,7 +419,8 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
     {
         var (outcome, failure) = await log.AppendAsync(append, LogTimeout, _failedOverAt);
         _driver.Appended(outcome, Now);
-        if (outcome == SagaAppendOutcome.Unknown || (outcome == SagaAppendOutcome.Lost && append.From > 0)) // a repeated start is harmless
+        // A repeated start is harmless.
+        if (outcome == SagaAppendOutcome.Unknown || (outcome == SagaAppendOutcome.Lost && append.From > 0))
         {
             SagaInstruments.Lost.Add(1);
             SagasLog.ReadAgain(logger, Id, SagaJson.NameOf(outcome), failure?.Detail);
@@ -358,7 +441,11 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         DelayDeactivation((2 * step.Timeout) + LogTimeout);
         try
         {
-            var result = await (_foundOpen.Contains(step.Name) ? calls.JoinAsync(() => _driver.State ?? state, call, _stopped) : calls.CallAsync(state, call, _stopped));
+            var result = await (
+                _foundOpen.Contains(step.Name)
+                    ? calls.JoinAsync(() => _driver.State ?? state, call, _stopped)
+                    : calls.CallAsync(state, call, _stopped)
+            );
             _foundOpen.Remove(step.Name);
             _driver.Answered(call, result);
             Drive();
@@ -382,7 +469,10 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
         var left = until - Now;
         _timer?.Dispose();
         _timer = null;
-        if (_requests == 0 && (_isRetired || (_driver.IsIdle && _unusable is null && (left is null || left > IdleLimit))))
+        if (
+            _requests == 0
+            && (_isRetired || (_driver.IsIdle && _unusable is null && (left is null || left > IdleLimit)))
+        )
         {
             DeactivateOnIdle();
             return;
@@ -390,9 +480,15 @@ internal abstract class SagaActivation(SagaLog log, SagaDefinitions definitions,
 
         if (left is not { } pause)
             return;
-        var due = pause > LongestTimer ? LongestTimer : pause > ShortestTimer ? pause : ShortestTimer;
+        var due =
+            pause > LongestTimer ? LongestTimer
+            : pause > ShortestTimer ? pause
+            : ShortestTimer;
         _timer = this.RegisterGrainTimer(
-            static (self, _) => self.TickAsync(), this, new GrainTimerCreationOptions(due, Timeout.InfiniteTimeSpan) { Interleave = true });
+            static (self, _) => self.TickAsync(),
+            this,
+            new GrainTimerCreationOptions(due, Timeout.InfiniteTimeSpan) { Interleave = true }
+        );
     }
 
     private Task TickAsync()

@@ -5,10 +5,15 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>Calls services within the step's timeout, and measures and traces the calls. Failures are results, not exceptions.</summary>
+/// <summary>
+/// Calls services within the step's timeout, and measures and traces the calls. Failures are results, not exceptions.
+/// </summary>
 internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time, ILogger<SagaCalls> logger)
 {
-    /// <summary>A service may ignore its cancellation token. The saga waits this much longer than the timeout and then abandons the call.</summary>
+    /// <summary>
+    /// A service may ignore its cancellation token. The saga waits this much longer than the timeout and then abandons
+    /// the call.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
 
     private static readonly Backoff JoinPauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
@@ -30,8 +35,9 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
     }
 
     /// <summary>
-    /// Makes a call that another activation may have under way. While the service says so, the call is repeated as the same attempt, for at most the step's
-    /// timeout. Otherwise a slow step would lose all its attempts while it succeeds.
+    /// Makes a call that another activation may have under way. While the service says so, the call is repeated as the
+    /// same attempt, for at most the step's timeout. Otherwise a slow step would lose all its attempts while it
+    /// succeeds.
     /// </summary>
     /// <param name="state">The saga as it is now.</param>
     /// <param name="call">The call.</param>
@@ -45,21 +51,38 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
             var result = await CallAsync(state(), call, stopping);
             if (!result.IsInProgress || !await budget.TryPauseAsync(JoinPauses.After(asked), stopping))
                 return result;
-            if (state() is var now && (now.End is not null || now.IsPaused || now.IsBackward != call.IsUndo || now.Find(step.Name).Status != call.Step.Status))
+            if (
+                state() is var now
+                && (
+                    now.End is not null
+                    || now.IsPaused
+                    || now.IsBackward != call.IsUndo
+                    || now.Find(step.Name).Status != call.Step.Status
+                )
+            )
                 return result;
         }
     }
 
     /// <summary>Settles a step on a person's word, so that later calls of it have no effect.</summary>
     /// <returns>Null if the step is settled or its service no longer exists; otherwise the reason why not.</returns>
-    public async Task<string?> SettleAsync(SagaState state, SagaStepState step, bool isUndo, bool isDone, System.Text.Json.JsonElement output, TimeSpan timeout)
+    public async Task<string?> SettleAsync(
+        SagaState state,
+        SagaStepState step,
+        bool isUndo,
+        bool isDone,
+        System.Text.Json.JsonElement output,
+        TimeSpan timeout
+    )
     {
         if (services.Find(step.Step.Service) is not { } service)
             return null;
         using var ending = new CancellationTokenSource(timeout, time);
         try
         {
-            return await service.SettleAsync(ToCall(state, step, isUndo, step.Failed + 1), isDone, output, ending.Token).WaitAsync(timeout + Grace, time, CancellationToken.None);
+            return await service
+                .SettleAsync(ToCall(state, step, isUndo, step.Failed + 1), isDone, output, ending.Token)
+                .WaitAsync(timeout + Grace, time, CancellationToken.None);
         }
         catch (Exception exception) when (exception is OperationCanceledException or TimeoutException)
         {
@@ -73,13 +96,28 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
     }
 
     private static SagaCall ToCall(SagaState saga, SagaStepState step, bool isUndo, int attempt) =>
-        new(saga.Id, step.Step.Name, isUndo ? step.Step.Compensation ?? step.Step.Action : step.Step.Action, isUndo, step.Input, attempt, step.Step.Timeout) { StartedAt = saga.StartedAt };
+        new(
+            saga.Id,
+            step.Step.Name,
+            isUndo ? step.Step.Compensation ?? step.Step.Action : step.Step.Action,
+            isUndo,
+            step.Input,
+            attempt,
+            step.Step.Timeout
+        )
+        {
+            StartedAt = saga.StartedAt,
+        };
 
     private static Activity? Begin(SagaState state, SagaAction.Call call, string action)
     {
         if (!ActivityContext.TryParse(state.TraceParent, traceState: null, isRemote: true, out var parent))
             parent = default;
-        var activity = SagaInstruments.Source.StartActivity($"saga {state.Definition.Name}/{call.Step.Step.Name}", ActivityKind.Internal, parent);
+        var activity = SagaInstruments.Source.StartActivity(
+            $"saga {state.Definition.Name}/{call.Step.Step.Name}",
+            ActivityKind.Internal,
+            parent
+        );
         activity?.SetTag("graindb.saga.id", state.Id);
         activity?.SetTag("graindb.saga.definition", $"{state.Definition.Name}/{state.Definition.Version}");
         activity?.SetTag("graindb.saga.step", call.Step.Step.Name);
@@ -97,9 +135,16 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         {
             return await service.CallAsync(call, ending.Token).WaitAsync(call.Timeout + Grace, time, stopping);
         }
-        catch (Exception exception) when (exception is TimeoutException || (exception is OperationCanceledException && !stopping.IsCancellationRequested))
+        catch (Exception exception)
+            when (exception is TimeoutException
+                || (exception is OperationCanceledException && !stopping.IsCancellationRequested)
+            )
         {
-            return new SagaCallResult(SagaCallStatus.Unknown, default, $"the service did not answer within {call.Timeout.TotalSeconds} s");
+            return new SagaCallResult(
+                SagaCallStatus.Unknown,
+                default,
+                $"the service did not answer within {call.Timeout.TotalSeconds} s"
+            );
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {

@@ -8,39 +8,61 @@ namespace GrainDb.Grains.Sagas;
 /// <summary>Translates the commands of callers into proposals to a saga.</summary>
 internal static class SagaCommands
 {
-    public static SagaProposal ToProposal(SagaCommand command, JsonElement payload, IdempotencyStamp? stamp, Action<SagaVerdict> done) => command.Kind switch
-    {
-        SagaCommandKind.Cancel => SagaProposal.Cancel(command.Actor, command.Reason, stamp, done),
-        SagaCommandKind.Signal => SagaProposal.Signal(command.Target!, payload, stamp, done),
-        _ => SagaProposal.Operator(ActionOf(command.Kind), command.Target, command.Actor, command.Reason, payload, stamp, done),
-    };
+    public static SagaProposal ToProposal(
+        SagaCommand command,
+        JsonElement payload,
+        IdempotencyStamp? stamp,
+        Action<SagaVerdict> done
+    ) =>
+        command.Kind switch
+        {
+            SagaCommandKind.Cancel => SagaProposal.Cancel(command.Actor, command.Reason, stamp, done),
+            SagaCommandKind.Signal => SagaProposal.Signal(command.Target!, payload, stamp, done),
+            _ => SagaProposal.Operator(
+                ActionOf(command.Kind),
+                command.Target,
+                command.Actor,
+                command.Reason,
+                payload,
+                stamp,
+                done
+            ),
+        };
 
     /// <summary>
-    /// The steps that a command settles, each with the direction of the call that must have no effect from now on. <c>close</c> settles every step whose
-    /// outcome is open, other commands settle their target. Empty if the saga would refuse the command.
+    /// The steps that a command settles, each with the direction of the call that must have no effect from now on.
+    /// <c>close</c> settles every step whose outcome is open, other commands settle their target. Empty if the saga
+    /// would refuse the command.
     /// </summary>
     public static IReadOnlyList<(SagaStepState Step, bool IsUndo)> ToSettle(SagaCommand command, SagaState state)
     {
-        if (command.Kind is not (SagaCommandKind.Skip or SagaCommandKind.MarkUndone or SagaCommandKind.Close) || SagaMachine.WhyNot(state, ActionOf(command.Kind), command.Target) is not null)
+        if (
+            command.Kind is not (SagaCommandKind.Skip or SagaCommandKind.MarkUndone or SagaCommandKind.Close)
+            || SagaMachine.WhyNot(state, ActionOf(command.Kind), command.Target) is not null
+        )
             return [];
         return
         [
-            .. state.Steps
-                .Where(step => command.Kind == SagaCommandKind.Close
-                    ? step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing || step is { Status: SagaStepStatus.Rejected, IsRefusalOpen: true }
-                    : step.Step.Name == command.Target)
+            .. state
+                .Steps.Where(step =>
+                    command.Kind == SagaCommandKind.Close
+                        ? step.Status is SagaStepStatus.Scheduled or SagaStepStatus.Undoing
+                            || step is { Status: SagaStepStatus.Rejected, IsRefusalOpen: true }
+                        : step.Step.Name == command.Target
+                )
                 .Select(step => (step, step.Status == SagaStepStatus.Undoing)),
         ];
     }
 
-    private static SagaOperatorAction ActionOf(SagaCommandKind kind) => kind switch
-    {
-        SagaCommandKind.Pause => SagaOperatorAction.Pause,
-        SagaCommandKind.Resume => SagaOperatorAction.Resume,
-        SagaCommandKind.Close => SagaOperatorAction.Close,
-        SagaCommandKind.Retry => SagaOperatorAction.Retry,
-        SagaCommandKind.Skip => SagaOperatorAction.Skip,
-        SagaCommandKind.MarkUndone => SagaOperatorAction.MarkUndone,
-        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "not an operator command"),
-    };
+    private static SagaOperatorAction ActionOf(SagaCommandKind kind) =>
+        kind switch
+        {
+            SagaCommandKind.Pause => SagaOperatorAction.Pause,
+            SagaCommandKind.Resume => SagaOperatorAction.Resume,
+            SagaCommandKind.Close => SagaOperatorAction.Close,
+            SagaCommandKind.Retry => SagaOperatorAction.Retry,
+            SagaCommandKind.Skip => SagaOperatorAction.Skip,
+            SagaCommandKind.MarkUndone => SagaOperatorAction.MarkUndone,
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "not an operator command"),
+        };
 }

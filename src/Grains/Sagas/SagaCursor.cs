@@ -10,7 +10,8 @@ internal readonly record struct SagaCursor(int Part, byte[]? Resume)
 {
     private const int MaxLength = 1_024;
 
-    public static Failure Invalid => Failure.NotApplied(ErrorCode.InvalidRequest, "invalid cursor; use one that a list request returned");
+    public static Failure Invalid =>
+        Failure.NotApplied(ErrorCode.InvalidRequest, "invalid cursor; use one that a list request returned");
 
     public static bool TryParse(string? text, out SagaCursor cursor)
     {
@@ -18,7 +19,11 @@ internal readonly record struct SagaCursor(int Part, byte[]? Resume)
         if (text is null)
             return true;
         var dot = text.IndexOf('.', StringComparison.Ordinal);
-        if (text.Length > MaxLength || dot < 0 || !int.TryParse(text.AsSpan(0, dot), NumberStyles.None, CultureInfo.InvariantCulture, out var part))
+        if (
+            text.Length > MaxLength
+            || dot < 0
+            || !int.TryParse(text.AsSpan(0, dot), NumberStyles.None, CultureInfo.InvariantCulture, out var part)
+        )
             return false;
         try
         {
@@ -32,5 +37,6 @@ internal readonly record struct SagaCursor(int Part, byte[]? Resume)
         }
     }
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Part}.{Convert.ToHexStringLower(Resume ?? [])}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Part}.{Convert.ToHexStringLower(Resume ?? [])}");
 }

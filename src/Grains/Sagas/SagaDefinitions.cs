@@ -11,105 +11,205 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Saga definitions, stored as rows of <c>system.sagas</c>. They never change, so this node caches those that it has read. While their home is
-/// unreachable, it reads them from its region's reader. A definition that the reader lacks may still exist, so that stays a failure of the region.
+/// Saga definitions, stored as rows of <c>system.sagas</c>. They never change, so this node caches those that it has
+/// read. While their home is unreachable, it reads them from its region's reader. A definition that the reader lacks
+/// may still exist, so that stays a failure of the region.
 /// </summary>
-internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaServiceRegistry services, IEnumerable<SagaDefinition> builtIn)
+internal sealed class SagaDefinitions(
+    SagaRows rows,
+    IKeyValueStore keys,
+    SagaServiceRegistry services,
+    IEnumerable<SagaDefinition> builtIn
+)
 {
     /// <summary>Beyond this number the cache is cleared.</summary>
     private const int MaxKnown = 1_000;
 
-    private static readonly ReadConsistency FromReader = new(ReadLevel.Eventual, MaxStaleness: default, Seen: default, LocalOnly: false);
+    private static readonly ReadConsistency FromReader = new(
+        ReadLevel.Eventual,
+        MaxStaleness: default,
+        Seen: default,
+        LocalOnly: false
+    );
 
     private readonly ConcurrentDictionary<(string Name, int Version), SagaDefinition> _known = new();
 
     /// <summary>Validates and stores a definition. Storing the same definition again succeeds.</summary>
     public async Task<SagaDefinitionAnswer> PutAsync(
-        string name, int version, ReadOnlyMemory<byte> json, IdempotencyStamp? stamp, TimeSpan timeout, CancellationToken cancellationToken)
+        string name,
+        int version,
+        ReadOnlyMemory<byte> json,
+        IdempotencyStamp? stamp,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (json.Length > SagaLimits.MaxDocumentBytes)
-            return SagaDefinitionAnswer.Failed(Failure.NotApplied(ErrorCode.RequestTooLarge, $"the definition has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}"));
+            return SagaDefinitionAnswer.Failed(
+                Failure.NotApplied(
+                    ErrorCode.RequestTooLarge,
+                    $"the definition has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}"
+                )
+            );
         var definition = SagaDefinitionJson.Read(name, version, json.Span, out var problems);
         if (definition is not null)
             problems = [.. services.FindProblems(definition)];
         if (definition is null || problems.Count > 0)
             return SagaDefinitionAnswer.Failed(Unusable(problems));
-        return definition.FindUnreachable() is { Count: > 0 } unreachable && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
-            ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(unreachable) : absent)
+        return
+            definition.FindUnreachable() is { Count: > 0 } unreachable
+            && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
+            ? SagaDefinitionAnswer.Failed(
+                absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(unreachable) : absent
+            )
             : await PutAsync(definition, stamp, timeout, cancellationToken);
     }
 
     /// <summary>Stores a valid definition. Storing the same definition again succeeds.</summary>
-    public async Task<SagaDefinitionAnswer> PutAsync(SagaDefinition definition, IdempotencyStamp? stamp, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaDefinitionAnswer> PutAsync(
+        SagaDefinition definition,
+        IdempotencyStamp? stamp,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var canonical = SagaDefinitionJson.Encode(definition);
-        var stored = new StoredSagaDefinition(definition.Name, definition.Version, SagaDefinitionJson.HashOf(canonical), canonical);
-        var write = SagaRows.Put(SagaKeys.Definition(definition.Name, definition.Version), canonical, ConditionKind.NotExists);
+        var stored = new StoredSagaDefinition(
+            definition.Name,
+            definition.Version,
+            SagaDefinitionJson.HashOf(canonical),
+            canonical
+        );
+        var write = SagaRows.Put(
+            SagaKeys.Definition(definition.Name, definition.Version),
+            canonical,
+            ConditionKind.NotExists
+        );
         var result = await rows.WriteAsync(SystemKeyspaces.Sagas, [write], stamp, mayRepeatStamp: true, timeout);
         if (result.Failure is null)
-            return new SagaDefinitionAnswer { Definition = stored, IsNew = true, IsRepeated = result.IsRepeated };
+            return new SagaDefinitionAnswer
+            {
+                Definition = stored,
+                IsNew = true,
+                IsRepeated = result.IsRepeated,
+            };
         if (result.Failure.Code != ErrorCode.VersionMismatch)
             return SagaDefinitionAnswer.Failed(result.Failure);
         var there = await ReadAsync(definition.Name, definition.Version, timeout, cancellationToken);
         return there.Definition is { } found && found.Hash != stored.Hash
-            ? SagaDefinitionAnswer.Failed(Failure.NotApplied(
-                ErrorCode.SagaDefinitionExists, $"{definition.Name} version {definition.Version} already exists with hash {found.Hash}, this one has {stored.Hash}; use another version number"))
+            ? SagaDefinitionAnswer.Failed(
+                Failure.NotApplied(
+                    ErrorCode.SagaDefinitionExists,
+                    $"{definition.Name} version {definition.Version} already exists with hash {found.Hash}, "
+                        + $"this one has {stored.Hash}; use another version number"
+                )
+            )
             : there;
     }
 
     /// <summary>Returns a definition that can be run.</summary>
-    public async Task<(Failure? Failure, SagaDefinition? Definition)> FindAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<(Failure? Failure, SagaDefinition? Definition)> FindAsync(
+        string name,
+        int version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (_known.TryGetValue((name, version), out var known))
             return (null, known);
         var stored = await ReadAsync(name, version, timeout, cancellationToken);
 
         // A node is ready before BuiltInSagas has stored them.
-        if (stored.Failure is { Code: ErrorCode.SagaDefinitionNotFound } && builtIn.FirstOrDefault(own => own.Name == name && own.Version == version) is { } missing)
+        if (
+            stored.Failure is { Code: ErrorCode.SagaDefinitionNotFound }
+            && builtIn.FirstOrDefault(own => own.Name == name && own.Version == version) is { } missing
+        )
         {
             stored = await PutAsync(missing, stamp: null, timeout, cancellationToken);
             if (stored.Failure is { } failure)
-                return (Failure.NotApplied(ErrorCode.Unavailable, $"the definition '{name}' is not stored yet: {failure.Detail}"), null);
+                return (
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"the definition '{name}' is not stored yet: {failure.Detail}"
+                    ),
+                    null
+                );
         }
 
         if (stored.Failure is not null)
             return (stored.Failure, null);
         var definition = SagaDefinitionJson.Read(name, version, stored.Definition!.Definition.Span, out var problems)
-            ?? throw new InvalidDataException($"definition {name} version {version} cannot be read: {string.Join("; ", problems)}");
+            ?? throw new InvalidDataException(
+                $"definition {name} version {version} cannot be read: {string.Join("; ", problems)}"
+            );
         if (_known.Count >= MaxKnown)
             _known.Clear();
         return (null, _known[(name, version)] = services.ToRunnable(definition));
     }
 
     /// <summary>Returns the newest version of a definition that can be run.</summary>
-    public async Task<(Failure? Failure, SagaDefinition? Definition)> FindNewestAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<(Failure? Failure, SagaDefinition? Definition)> FindNewestAsync(
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var prefix = SagaKeys.Definitions(name);
-        var query = new ScanQuery(prefix, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, 1, Reverse: true, KeysOnly: true, ResumeKey: null);
+        var query = new ScanQuery(
+            prefix,
+            ScanQuery.EndOfPrefix(prefix),
+            Timestamp.Zero,
+            1,
+            Reverse: true,
+            KeysOnly: true,
+            ResumeKey: null
+        );
         var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, timeout, cancellationToken);
         if (page.Failure is { Code: ErrorCode.RegionUnreachable })
         {
             var near = await keys.ScanAsync(SystemKeyspaces.Sagas, query, FromReader, timeout, cancellationToken);
-            var versions = _known.Keys.Where(known => known.Name == name).Select(known => known.Version).Concat(near.Items.Select(item => VersionOf(item.Key))).ToList();
+            var versions = _known
+                .Keys.Where(known => known.Name == name)
+                .Select(known => known.Version)
+                .Concat(near.Items.Select(item => VersionOf(item.Key)))
+                .ToList();
             if (versions.Count > 0)
                 return await FindAsync(name, versions.Max(), timeout, cancellationToken);
         }
 
         if (page.Failure is { } failure)
             return (SagaRows.ToUnavailable(failure), null);
-        var newest = page.Items.Count > 0 ? VersionOf(page.Items[0].Key) : builtIn.Where(own => own.Name == name).Max(own => (int?)own.Version);
+        var newest =
+            page.Items.Count > 0
+                ? VersionOf(page.Items[0].Key)
+                : builtIn.Where(own => own.Name == name).Max(own => (int?)own.Version);
         return newest is null
             ? (Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, $"there is no definition '{name}'"), null)
             : await FindAsync(name, newest.Value, timeout, cancellationToken);
     }
 
     /// <summary>Returns a definition as it is stored.</summary>
-    public async Task<SagaDefinitionAnswer> ReadAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaDefinitionAnswer> ReadAsync(
+        string name,
+        int version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var key = SagaKeys.Definition(name, version);
-        var read = await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, default, timeout, cancellationToken);
-        if (read.Failure is { Code: ErrorCode.RegionUnreachable }
-            && await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, FromReader, timeout, cancellationToken) is { Failure: null, Found: true } near)
+        var read = await keys.ReadAsync(
+            SystemKeyspaces.Sagas,
+            key,
+            Timestamp.Zero,
+            default,
+            timeout,
+            cancellationToken
+        );
+        if (
+            read.Failure is { Code: ErrorCode.RegionUnreachable }
+            && await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, FromReader, timeout, cancellationToken)
+                is { Failure: null, Found: true } near
+        )
         {
             read = near;
         }
@@ -118,7 +218,12 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
             return SagaDefinitionAnswer.Failed(SagaRows.ToUnavailable(failure));
         return read.Found
             ? new SagaDefinitionAnswer { Definition = ToStored(name, version, read.Value) }
-            : SagaDefinitionAnswer.Failed(Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, $"there is no definition '{name}' version {version}"));
+            : SagaDefinitionAnswer.Failed(
+                Failure.NotApplied(
+                    ErrorCode.SagaDefinitionNotFound,
+                    $"there is no definition '{name}' version {version}"
+                )
+            );
     }
 
     /// <summary>Returns a page of all definitions, ordered by name and version.</summary>
@@ -126,25 +231,46 @@ internal sealed class SagaDefinitions(SagaRows rows, IKeyValueStore keys, SagaSe
     /// <param name="limit">At most this many definitions.</param>
     /// <param name="timeout">Time for the request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
-    public async Task<(Failure? Failure, IReadOnlyList<StoredSagaDefinition> Items, byte[]? Resume)> ListAsync(byte[]? after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<(Failure? Failure, IReadOnlyList<StoredSagaDefinition> Items, byte[]? Resume)> ListAsync(
+        byte[]? after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var prefix = SagaKeys.Definitions(null);
         var page = await keys.ScanAsync(
             SystemKeyspaces.Sagas,
-            new ScanQuery(prefix, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, limit, Reverse: false, KeysOnly: false, ResumeKey: after),
+            new ScanQuery(
+                prefix,
+                ScanQuery.EndOfPrefix(prefix),
+                Timestamp.Zero,
+                limit,
+                Reverse: false,
+                KeysOnly: false,
+                ResumeKey: after
+            ),
             default,
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
         if (page.Failure is { } failure)
             return (SagaRows.ToUnavailable(failure), [], null);
-        return (null, [.. page.Items.Select(item => ToStored(NameOf(item.Key), VersionOf(item.Key), item.Value))], page.ResumeKey);
+        return (
+            null,
+            [.. page.Items.Select(item => ToStored(NameOf(item.Key), VersionOf(item.Key), item.Value))],
+            page.ResumeKey
+        );
     }
 
-    private static Failure Unusable(IEnumerable<string> problems) => Failure.NotApplied(ErrorCode.InvalidRequest, $"invalid definition: {string.Join("; ", problems)}");
+    private static Failure Unusable(IEnumerable<string> problems) =>
+        Failure.NotApplied(ErrorCode.InvalidRequest, $"invalid definition: {string.Join("; ", problems)}");
 
-    private static StoredSagaDefinition ToStored(string name, int version, ReadOnlyMemory<byte> canonical) => new(name, version, SagaDefinitionJson.HashOf(canonical.Span), canonical);
+    private static StoredSagaDefinition ToStored(string name, int version, ReadOnlyMemory<byte> canonical) =>
+        new(name, version, SagaDefinitionJson.HashOf(canonical.Span), canonical);
 
     private static string NameOf(ReadOnlyMemory<byte> key) => Encoding.UTF8.GetString(key.Span).Split('/')[1];
 
-    private static int VersionOf(ReadOnlyMemory<byte> key) => int.Parse(Encoding.UTF8.GetString(key.Span).Split('/')[2], NumberStyles.None, CultureInfo.InvariantCulture);
+    private static int VersionOf(ReadOnlyMemory<byte> key) =>
+        int.Parse(Encoding.UTF8.GetString(key.Span).Split('/')[2], NumberStyles.None, CultureInfo.InvariantCulture);
 }

@@ -7,14 +7,24 @@ using Orleans.Placement;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>A saga's own grain, which the grain directory knows by the saga's id. Orleans chooses it over the stand-in because its name matches the interface's.</summary>
+/// <summary>
+/// A saga's own grain, which the grain directory knows by the saga's id. Orleans chooses it over the stand-in because
+/// its name matches the interface's.
+/// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Saga)]
 [Reentrant]
 [Immovable]
 internal sealed class SagaGrain(
-    RunningSagas running, SagaLog log, SagaDefinitions definitions, SagaCalls calls, SagaHomes homes, IHostApplicationLifetime host, DatabaseTime time, ILogger<SagaGrain> logger)
-    : SagaActivation(log, definitions, calls, homes, host, time, logger)
+    RunningSagas running,
+    SagaLog log,
+    SagaDefinitions definitions,
+    SagaCalls calls,
+    SagaHomes homes,
+    IHostApplicationLifetime host,
+    DatabaseTime time,
+    ILogger<SagaGrain> logger
+) : SagaActivation(log, definitions, calls, homes, host, time, logger)
 {
     protected override string Id => this.GetPrimaryKeyString();
 

@@ -11,52 +11,73 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Where sagas are. The id decides the keyspace for good: each further linked region has its own, and all other sagas are in <c>system.sagas</c>. The grain
-/// lives in the present home of that keyspace, which a failover changes. Two activations in two regions do no harm, because only one can append a row.
+/// Where sagas are. The id decides the keyspace for good: each further linked region has its own, and all other sagas
+/// are in <c>system.sagas</c>. The grain lives in the present home of that keyspace, which a failover changes. Two
+/// activations in two regions do no harm, because only one can append a row.
 /// </summary>
 internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Saga);
 
     /// <inheritdoc cref="ISagaStore.OwnRegion"/>
-    public string? OwnRegion => live.HasFarNodes && !node.IsWitness && KeyspaceIn(node.Region) != SystemKeyspaces.Sagas ? node.Region : null;
+    public string? OwnRegion =>
+        live.HasFarNodes && !node.IsWitness && KeyspaceIn(node.Region) != SystemKeyspaces.Sagas ? node.Region : null;
 
     /// <summary>All keyspaces with logs of sagas. A new one comes last, so cursors of lists stay valid.</summary>
-    public IReadOnlyList<KeyspaceMap> Keyspaces => meta.Current is { } snapshot
-        ? [.. snapshot.KeyspaceRows
-            .Select(row => row.Keyspace)
-            .Where(keyspace => SystemKeyspaces.HasSagas(keyspace.Name))
-            .OrderBy(keyspace => (keyspace.Name != SystemKeyspaces.Sagas, keyspace.CreatedAt))
-            .ThenBy(keyspace => keyspace.Name, StringComparer.Ordinal)
-            .Select(keyspace => snapshot.FindActive(keyspace.Name))
-            .OfType<KeyspaceMap>()]
-        : [];
+    public IReadOnlyList<KeyspaceMap> Keyspaces =>
+        meta.Current is { } snapshot
+            ?
+            [
+                .. snapshot
+                    .KeyspaceRows.Select(row => row.Keyspace)
+                    .Where(keyspace => SystemKeyspaces.HasSagas(keyspace.Name))
+                    .OrderBy(keyspace => (keyspace.Name != SystemKeyspaces.Sagas, keyspace.CreatedAt))
+                    .ThenBy(keyspace => keyspace.Name, StringComparer.Ordinal)
+                    .Select(keyspace => snapshot.FindActive(keyspace.Name))
+                    .OfType<KeyspaceMap>(),
+            ]
+            : [];
 
     /// <summary>The keyspaces that the reachable further regions need for their sagas.</summary>
     public IEnumerable<KeyspaceDescriptor> Needed(MetaSnapshot snapshot) =>
-        snapshot.Regions.Where(region => NeedsOwn(snapshot, region) && !live.UnreachableRegions.Contains(region)).SelectMany(SystemKeyspaces.OfRegion);
+        snapshot
+            .Regions.Where(region => NeedsOwn(snapshot, region) && !live.UnreachableRegions.Contains(region))
+            .SelectMany(SystemKeyspaces.OfRegion);
 
     /// <summary>The keyspace of a saga's log. It may not exist yet.</summary>
     public string KeyspaceOf(string id) => KeyspaceIn(SagaId.RegionOf(id));
 
     /// <summary>The keyspace of the sagas whose ids name a region, or none.</summary>
     public string KeyspaceIn(string? region) =>
-        region is not null && meta.Current is { } snapshot && SystemKeyspaces.SagasOf(region) is var own && (snapshot.FindKeyspace(own) is not null || NeedsOwn(snapshot, region))
+        region is not null
+        && meta.Current is { } snapshot
+        && SystemKeyspaces.SagasOf(region) is var own
+        && (snapshot.FindKeyspace(own) is not null || NeedsOwn(snapshot, region))
             ? own
             : SystemKeyspaces.Sagas;
 
     /// <summary>Returns why no saga can be at home in a region; null if one can, or no region is named.</summary>
-    public Failure? WhyNotIn(string? region) => (region, meta.Current) switch
-    {
-        (null, _) => null,
-        (_, { } snapshot) when snapshot.AllNodesKnow(NodeRow.KnowsRegions) => snapshot.Regions.ElementAtOrDefault(0) == region || KeyspaceIn(region) != SystemKeyspaces.Sagas
-            ? null
-            : Failure.NotApplied(ErrorCode.RegionNotFound, $"there is no region '{region}' that runs sagas; GET /v1/regions lists the regions"),
-        _ => Failure.NotApplied(ErrorCode.Unavailable, "sagas can name a region once all nodes are up and run this version"),
-    };
+    public Failure? WhyNotIn(string? region) =>
+        (region, meta.Current) switch
+        {
+            (null, _) => null,
+            (_, { } snapshot) when snapshot.AllNodesKnow(NodeRow.KnowsRegions) => snapshot.Regions.ElementAtOrDefault(0)
+                == region
+            || KeyspaceIn(region) != SystemKeyspaces.Sagas
+                ? null
+                : Failure.NotApplied(
+                    ErrorCode.RegionNotFound,
+                    $"there is no region '{region}' that runs sagas; GET /v1/regions lists the regions"
+                ),
+            _ => Failure.NotApplied(
+                ErrorCode.Unavailable,
+                "sagas can name a region once all nodes are up and run this version"
+            ),
+        };
 
     /// <summary>When a saga's log was last failed over by force; zero if never.</summary>
-    public Timestamp FailedOverAt(string id) => meta.Current?.FindActive(KeyspaceOf(id))?.Keyspace.FailedOverAt ?? Timestamp.Zero;
+    public Timestamp FailedOverAt(string id) =>
+        meta.Current?.FindActive(KeyspaceOf(id))?.Keyspace.FailedOverAt ?? Timestamp.Zero;
 
     /// <summary>Whether a keyspace is at home in another Orleans cluster.</summary>
     public bool IsFar(KeyspaceMap map) => live.IsFar(map.Ranges[0].Replicas[0].Node);
@@ -67,19 +88,28 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
             return null;
         var id = grain.Key.ToString();
         if (snapshot.FindActive(KeyspaceOf(id))?.Find(SagaKeys.Log(id)) is not { } range)
-            return SagaId.RegionOf(id) is { } named ? live.EntranceTo(named, grain) : null; // the grain waits there for its keyspace
+            // The grain waits there for its keyspace.
+            return SagaId.RegionOf(id) is { } named ? live.EntranceTo(named, grain) : null;
         if (live.FindCutOff(range) is { } cutOff)
             throw PlacementUnavailableException.OfRegion(cutOff);
 
         // A range that survives its home is led by the next voters in its order.
-        var region = range.Nodes.Select(snapshot.RegionOf).Prepend(snapshot.RuleOf(range)?.Home).OfType<string>().FirstOrDefault(each => !live.UnreachableRegions.Contains(each));
+        var region = range
+            .Nodes.Select(snapshot.RegionOf)
+            .Prepend(snapshot.RuleOf(range)?.Home)
+            .OfType<string>()
+            .FirstOrDefault(each => !live.UnreachableRegions.Contains(each));
         return region is null ? null : live.EntranceTo(region, grain);
     }
 
-    /// <summary>Regions that share one Orleans cluster cannot go on alone, so they need no keyspaces of their own.</summary>
+    /// <summary>
+    /// Regions that share one Orleans cluster cannot go on alone, so they need no keyspaces of their own.
+    /// </summary>
     private bool NeedsOwn(MetaSnapshot snapshot, string region) =>
         live.HasFarNodes
         && snapshot.Regions.ElementAtOrDefault(0) != region
-        && snapshot.Members.Any(member => member is { IsWitness: false, State: NodeState.Active } && member.Region == region)
+        && snapshot.Members.Any(member =>
+            member is { IsWitness: false, State: NodeState.Active } && member.Region == region
+        )
         && snapshot.AllNodesKnow(NodeRow.KnowsRegions);
 }

@@ -5,26 +5,51 @@ using GrainDb.Grains.Node;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>Metrics and traces of sagas. Each attempt of a step is one activity, in the trace of the request that started the saga.</summary>
+/// <summary>
+/// Metrics and traces of sagas. Each attempt of a step is one activity, in the trace of the request that started the
+/// saga.
+/// </summary>
 internal static class SagaInstruments
 {
     public const string SourceName = "GrainDb";
 
     public static readonly ActivitySource Source = new(SourceName);
 
-    public static readonly Counter<long> Started = ProcessMeter.Meter.CreateCounter<long>("graindb.saga.started", "{saga}", "Started sagas, by definition.");
+    public static readonly Counter<long> Started = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.saga.started",
+        "{saga}",
+        "Started sagas, by definition."
+    );
 
-    public static readonly Counter<long> Ended = ProcessMeter.Meter.CreateCounter<long>("graindb.saga.ended", "{saga}", "Ended sagas, by definition and status.");
+    public static readonly Counter<long> Ended = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.saga.ended",
+        "{saga}",
+        "Ended sagas, by definition and status."
+    );
 
-    public static readonly Counter<long> Removed = ProcessMeter.Meter.CreateCounter<long>("graindb.saga.removed", "{saga}", "Sagas deleted after their retention.");
+    public static readonly Counter<long> Removed = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.saga.removed",
+        "{saga}",
+        "Sagas deleted after their retention."
+    );
 
-    public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>("graindb.saga.duration", "s", "Time from a saga's start to its end, by definition and status.");
+    public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
+        "graindb.saga.duration",
+        "s",
+        "Time from a saga's start to its end, by definition and status."
+    );
 
     public static readonly Histogram<double> StepDuration = ProcessMeter.Meter.CreateHistogram<double>(
-        "graindb.saga.step.duration", "s", "Duration of one attempt of a step or its compensation, by service, action and result.");
+        "graindb.saga.step.duration",
+        "s",
+        "Duration of one attempt of a step or its compensation, by service, action and result."
+    );
 
     public static readonly Counter<long> Lost = ProcessMeter.Meter.CreateCounter<long>(
-        "graindb.saga.appends.lost", "{append}", "Appends to a saga's log that lost a race with another activation or whose outcome is unknown.");
+        "graindb.saga.appends.lost",
+        "{append}",
+        "Appends to a saga's log that lost a race with another activation or whose outcome is unknown."
+    );
 
     public static void Appended(SagaEffect.Append append)
     {
@@ -33,14 +58,20 @@ internal static class SagaInstruments
             Started.Add(1, new KeyValuePair<string, object?>("definition", state.Definition.Name));
         if (state.End is not { } end)
             return;
-        KeyValuePair<string, object?>[] tags = [new("definition", state.Definition.Name), new("status", SagaJson.NameOf(end))];
+        KeyValuePair<string, object?>[] tags =
+        [
+            new("definition", state.Definition.Name),
+            new("status", SagaJson.NameOf(end)),
+        ];
         Ended.Add(1, tags);
         Duration.Record((state.UpdatedAt - state.StartedAt).TotalSeconds, tags);
     }
 
-    public static void Called(SagaStep step, bool isUndo, SagaCallStatus status, TimeSpan elapsed) => StepDuration.Record(
-        elapsed.TotalSeconds,
-        new KeyValuePair<string, object?>("service", step.Service),
-        new KeyValuePair<string, object?>("action", isUndo ? step.Compensation : step.Action),
-        new KeyValuePair<string, object?>("result", SagaJson.NameOf(status)));
+    public static void Called(SagaStep step, bool isUndo, SagaCallStatus status, TimeSpan elapsed) =>
+        StepDuration.Record(
+            elapsed.TotalSeconds,
+            new KeyValuePair<string, object?>("service", step.Service),
+            new KeyValuePair<string, object?>("action", isUndo ? step.Compensation : step.Action),
+            new KeyValuePair<string, object?>("result", SagaJson.NameOf(status))
+        );
 }

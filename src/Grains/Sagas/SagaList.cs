@@ -8,8 +8,8 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Lists sagas from the index, keyspace by keyspace and bucket by bucket, first the live ones and then the ended ones. So a saga that ends during the listing is
-/// found at least once. A page that needs an unreachable region is refused.
+/// Lists sagas from the index, keyspace by keyspace and bucket by bucket, first the live ones and then the ended ones.
+/// So a saga that ends during the listing is found at least once. A page that needs an unreachable region is refused.
 /// </summary>
 internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
 {
@@ -25,7 +25,9 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
     public async Task<SagaPage> ListAsync(SagaQuery query, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var maps = homes.Keyspaces;
-        string[] keyspaces = query.Region is null ? [.. maps.Select(map => map.Keyspace.Name).Prepend(SystemKeyspaces.Sagas).Distinct(StringComparer.Ordinal)] : [homes.KeyspaceIn(query.Region)];
+        string[] keyspaces = query.Region is null
+            ? [.. maps.Select(map => map.Keyspace.Name).Prepend(SystemKeyspaces.Sagas).Distinct(StringComparer.Ordinal)]
+            : [homes.KeyspaceIn(query.Region)];
         if (!SagaCursor.TryParse(query.Cursor, out var place) || place.Part >= Parts * keyspaces.Length)
             return SagaPage.Failed(SagaCursor.Invalid);
         if ((FindUnknownStatus(query) ?? homes.WhyNotIn(query.Region)) is { } invalid)
@@ -42,10 +44,21 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
 
             if (found.Count >= query.Limit || examined >= MaxExamined)
                 return new SagaPage { Items = found, Cursor = place.ToString() };
-            var (keyspace, room) = (keyspaces[place.Part / Parts], Math.Min(query.Limit - found.Count, MaxExamined - examined));
+            var (keyspace, room) = (
+                keyspaces[place.Part / Parts],
+                Math.Min(query.Limit - found.Count, MaxExamined - examined)
+            );
             if (ahead.Keyspace != keyspace)
-                ahead = (keyspace, maps.Any(map => map.Keyspace.Name == keyspace && homes.IsFar(map)) ? await ReadAheadAsync(keyspace, query, place, timeout, cancellationToken) : []);
-            if (!ahead.Parts.Remove(place.Part, out var page) || (page.Failure is null && (page.ResumeKey is not null || page.Items.Count > room)))
+                ahead = (
+                    keyspace,
+                    maps.Any(map => map.Keyspace.Name == keyspace && homes.IsFar(map))
+                        ? await ReadAheadAsync(keyspace, query, place, timeout, cancellationToken)
+                        : []
+                );
+            if (
+                !ahead.Parts.Remove(place.Part, out var page)
+                || (page.Failure is null && (page.ResumeKey is not null || page.Items.Count > room))
+            )
             {
                 if (!HasEnded(place.Part))
                     ahead.Parts.Remove(place.Part + 1); // the ended sagas of a bucket must be read after its live ones
@@ -55,7 +68,12 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
             if ((WhyNotListed(page, keyspace) ?? Collect(query, page, found)) is { } failure)
                 return SagaPage.Failed(failure);
             examined += Math.Max(page.Items.Count, 1);
-            place = page.ResumeKey is { } resume ? place with { Resume = resume } : new SagaCursor(place.Part + 1, null);
+            place = page.ResumeKey is { } resume
+                ? place with
+                {
+                    Resume = resume,
+                }
+                : new SagaCursor(place.Part + 1, null);
         }
 
         return new SagaPage { Items = found };
@@ -63,7 +81,8 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
 
     private static string[] Names { get; } = [.. Enum.GetValues<SagaStatus>().Select(SagaJson.NameOf)];
 
-    private static string[] EndedNames { get; } = [.. new[] { SagaStatus.Completed, SagaStatus.Compensated, SagaStatus.ClosedManually }.Select(SagaJson.NameOf)];
+    private static string[] EndedNames { get; } =
+    [.. new[] { SagaStatus.Completed, SagaStatus.Compensated, SagaStatus.ClosedManually }.Select(SagaJson.NameOf)];
 
     private static bool Matches(SagaQuery query, SagaIndexRow row) =>
         (query.Statuses.Count == 0 || query.Statuses.Contains(SagaJson.NameOf(row.Status), StringComparer.Ordinal))
@@ -85,18 +104,27 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
 
     private static bool HasEnded(int part) => part % 2 == 1;
 
-    private static bool IsWanted(SagaQuery query, int part) => query.Statuses.Count == 0 || query.Statuses.Any(status => EndedNames.Contains(status) == HasEnded(part));
+    private static bool IsWanted(SagaQuery query, int part) =>
+        query.Statuses.Count == 0 || query.Statuses.Any(status => EndedNames.Contains(status) == HasEnded(part));
 
-    private static Failure? FindUnknownStatus(SagaQuery query) => query.Statuses.FirstOrDefault(status => !Names.Contains(status)) is { } unknown
-        ? Failure.NotApplied(ErrorCode.InvalidRequest, $"'{unknown}' is not a status; valid ones are {string.Join(", ", Names)}")
-        : null;
+    private static Failure? FindUnknownStatus(SagaQuery query) =>
+        query.Statuses.FirstOrDefault(status => !Names.Contains(status)) is { } unknown
+            ? Failure.NotApplied(
+                ErrorCode.InvalidRequest,
+                $"'{unknown}' is not a status; valid ones are {string.Join(", ", Names)}"
+            )
+            : null;
 
-    private static Failure? WhyNotListed(ScanResult page, string keyspace) => page.Failure switch
-    {
-        null => null,
-        { Code: ErrorCode.RegionUnreachable } cutOff => cutOff with { Detail = $"{cutOff.Detail}; GET /v1/sagas?region=… lists the sagas of one region" },
-        var failure => SagaRows.ToUnavailable(failure, keyspace),
-    };
+    private static Failure? WhyNotListed(ScanResult page, string keyspace) =>
+        page.Failure switch
+        {
+            null => null,
+            { Code: ErrorCode.RegionUnreachable } cutOff => cutOff with
+            {
+                Detail = $"{cutOff.Detail}; GET /v1/sagas?region=… lists the sagas of one region",
+            },
+            var failure => SagaRows.ToUnavailable(failure, keyspace),
+        };
 
     private static Failure? Collect(SagaQuery query, ScanResult page, List<SagaSummary> into)
     {
@@ -111,15 +139,29 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
         return null;
     }
 
-    /// <summary>Reads the remaining parts of a keyspace in another region in two round trips instead of 32: all live parts, then all ended ones.</summary>
-    private async Task<Dictionary<int, ScanResult>> ReadAheadAsync(string keyspace, SagaQuery query, SagaCursor from, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads the remaining parts of a keyspace in another region in two round trips instead of 32: all live parts, then
+    /// all ended ones.
+    /// </summary>
+    private async Task<Dictionary<int, ScanResult>> ReadAheadAsync(
+        string keyspace,
+        SagaQuery query,
+        SagaCursor from,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var pages = new Dictionary<int, ScanResult>();
         var parts = Enumerable.Range(from.Part, Parts - (from.Part % Parts)).Where(part => IsWanted(query, part));
         foreach (var wave in parts.GroupBy(HasEnded).OrderBy(wave => wave.Key))
         {
             var limit = Math.Min(query.Limit, MaxAhead);
-            var read = await Task.WhenAll(wave.Select(part => ScanAsync(keyspace, part == from.Part ? from : new(part, null), limit, timeout, cancellationToken).AsTask()));
+            var read = await Task.WhenAll(
+                wave.Select(part =>
+                    ScanAsync(keyspace, part == from.Part ? from : new(part, null), limit, timeout, cancellationToken)
+                        .AsTask()
+                )
+            );
             foreach (var (part, page) in wave.Zip(read))
                 pages[part] = page;
         }
@@ -127,14 +169,29 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
         return pages;
     }
 
-    private ValueTask<ScanResult> ScanAsync(string keyspace, SagaCursor place, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    private ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        SagaCursor place,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var prefix = SagaKeys.IndexOf(SagaKeys.BucketName(place.Part % Parts / 2), HasEnded(place.Part));
         return keys.ScanAsync(
             keyspace,
-            new ScanQuery(prefix, ScanQuery.EndOfPrefix(prefix), Timestamp.Zero, limit, Reverse: false, KeysOnly: false, place.Resume),
+            new ScanQuery(
+                prefix,
+                ScanQuery.EndOfPrefix(prefix),
+                Timestamp.Zero,
+                limit,
+                Reverse: false,
+                KeysOnly: false,
+                place.Resume
+            ),
             default,
             timeout,
-            cancellationToken);
+            cancellationToken
+        );
     }
 }

@@ -10,14 +10,24 @@ namespace GrainDb.Grains.Sagas;
 /// <param name="Failure">Why the log could not be read; otherwise null.</param>
 /// <param name="Definition">The saga's definition; null if the log is empty.</param>
 /// <param name="Rows">The saga's rows, in order.</param>
-internal sealed record SagaLogRead(Failure? Failure, SagaDefinition? Definition, IReadOnlyList<ReadOnlyMemory<byte>> Rows);
+internal sealed record SagaLogRead(
+    Failure? Failure,
+    SagaDefinition? Definition,
+    IReadOnlyList<ReadOnlyMemory<byte>> Rows
+);
 
 /// <summary>
-/// The logs of sagas, as rows of their keyspaces. One write appends a batch of rows and updates the saga's index row. Its condition is that the first
-/// sequence number is free. Since each batch begins where the last one ended, this is a compare-and-set: if two batches begin at the same number, one of them
-/// is refused completely.
+/// The logs of sagas, as rows of their keyspaces. One write appends a batch of rows and updates the saga's index row.
+/// Its condition is that the first sequence number is free. Since each batch begins where the last one ended, this is a
+/// compare-and-set: if two batches begin at the same number, one of them is refused completely.
 /// </summary>
-internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinitions definitions, SagaServiceRegistry services, SagaHomes homes)
+internal sealed class SagaLog(
+    SagaRows rows,
+    IKeyValueStore keys,
+    SagaDefinitions definitions,
+    SagaServiceRegistry services,
+    SagaHomes homes
+)
 {
     public async Task<SagaLogRead> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -28,33 +38,61 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
             throw new InvalidDataException($"the log of saga {id} does not begin with its start");
         var found = await definitions.FindAsync(started.Definition, started.Version, timeout, cancellationToken);
         return found.Failure is { } missing
-            ? new SagaLogRead(missing.Code == ErrorCode.SagaDefinitionNotFound ? Failure.NotApplied(ErrorCode.Internal, $"saga {id}: {missing.Detail}") : missing, null, [])
+            ? new SagaLogRead(
+                missing.Code == ErrorCode.SagaDefinitionNotFound
+                    ? Failure.NotApplied(ErrorCode.Internal, $"saga {id}: {missing.Detail}")
+                    : missing,
+                null,
+                []
+            )
             : new SagaLogRead(null, found.Definition, log);
     }
 
     /// <summary>Reads a part of a log.</summary>
     /// <returns>The rows from <paramref name="from"/> on, and whether there may be more.</returns>
     public async Task<(Failure? Failure, IReadOnlyList<ReadOnlyMemory<byte>> Rows, bool IsMore)> ReadRowsAsync(
-        string id, int from, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+        string id,
+        int from,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var (keyspace, found) = (homes.KeyspaceOf(id), new List<ReadOnlyMemory<byte>>());
-        var query = new ScanQuery(SagaKeys.Row(id, from), ScanQuery.EndOfPrefix(SagaKeys.Log(id)), Timestamp.Zero, 0, Reverse: false, KeysOnly: false, ResumeKey: null);
+        var query = new ScanQuery(
+            SagaKeys.Row(id, from),
+            ScanQuery.EndOfPrefix(SagaKeys.Log(id)),
+            Timestamp.Zero,
+            0,
+            Reverse: false,
+            KeysOnly: false,
+            ResumeKey: null
+        );
         do
         {
             var page = await keys.ScanAsync(
-                keyspace, query with { Limit = Math.Min(limit - found.Count, KeyLimits.MaxScanLimit) }, default, timeout, cancellationToken);
+                keyspace,
+                query with
+                {
+                    Limit = Math.Min(limit - found.Count, KeyLimits.MaxScanLimit),
+                },
+                default,
+                timeout,
+                cancellationToken
+            );
             if (page.Failure is { } failure)
                 return (SagaRows.ToUnavailable(failure, keyspace), [], false);
             foreach (var item in page.Items)
             {
                 if (SagaKeys.SequenceOf(item.Key.Span) != from + found.Count)
-                    throw new InvalidDataException($"the log of saga {id} has a gap before row {SagaKeys.SequenceOf(item.Key.Span)}");
+                    throw new InvalidDataException(
+                        $"the log of saga {id} has a gap before row {SagaKeys.SequenceOf(item.Key.Span)}"
+                    );
                 found.Add(item.Value);
             }
 
             query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        }
-        while (query.ResumeKey is not null && found.Count < limit);
+        } while (query.ResumeKey is not null && found.Count < limit);
 
         return (null, found, query.ResumeKey is not null);
     }
@@ -62,20 +100,52 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
     /// <param name="append">The rows.</param>
     /// <param name="timeout">The time for all attempts.</param>
     /// <param name="failedOverAt">The last forced failover before the log was read; zero for none.</param>
-    public async Task<(SagaAppendOutcome Outcome, Failure? Failure)> AppendAsync(SagaEffect.Append append, TimeSpan timeout, Timestamp failedOverAt)
+    public async Task<(SagaAppendOutcome Outcome, Failure? Failure)> AppendAsync(
+        SagaEffect.Append append,
+        TimeSpan timeout,
+        Timestamp failedOverAt
+    )
     {
         var id = append.After.Id;
         var index = SagaIndexRow.Of(append.After);
         var writes = new List<KeyWrite>(append.Rows.Count + 3);
         for (var i = 0; i < append.Rows.Count; i++)
-            writes.Add(SagaRows.Put(SagaKeys.Row(id, append.From + i), append.Rows[i], i == 0 ? ConditionKind.NotExists : ConditionKind.None));
+            writes.Add(
+                SagaRows.Put(
+                    SagaKeys.Row(id, append.From + i),
+                    append.Rows[i],
+                    i == 0 ? ConditionKind.NotExists : ConditionKind.None
+                )
+            );
         writes.Add(SagaRows.Put(SagaKeys.Index(id, index.HasEnded), index.Encode(), ConditionKind.None));
         writes.AddRange(HttpKeyForms.RowsOf(append, services));
         if (index.HasEnded)
-            writes.Add(SagaRows.Put(SagaKeys.Over(id, index.UpdatedAt), new SagaOver(id, index.Definition, index.Version).Encode(), ConditionKind.None));
+            writes.Add(
+                SagaRows.Put(
+                    SagaKeys.Over(id, index.UpdatedAt),
+                    new SagaOver(id, index.Definition, index.Version).Encode(),
+                    ConditionKind.None
+                )
+            );
         if (index.HasEnded && append.From > 0)
-            writes.Add(new KeyWrite(SagaKeys.Index(id, hasEnded: false), WriteKind.Delete, default, "", WriteCondition.None, null));
-        var result = await rows.WriteAsync(homes.KeyspaceOf(id), [.. writes], append.Stamp, mayRepeatStamp: false, timeout, failedOverAt);
+            writes.Add(
+                new KeyWrite(
+                    SagaKeys.Index(id, hasEnded: false),
+                    WriteKind.Delete,
+                    default,
+                    "",
+                    WriteCondition.None,
+                    null
+                )
+            );
+        var result = await rows.WriteAsync(
+            homes.KeyspaceOf(id),
+            [.. writes],
+            append.Stamp,
+            mayRepeatStamp: false,
+            timeout,
+            failedOverAt
+        );
         return result switch
         {
             { Failure: null, IsRepeated: true } => (SagaAppendOutcome.Repeated, null),
@@ -88,13 +158,23 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
     }
 
     /// <summary>
-    /// Whether a request with this idempotency stamp has taken effect. It sends a write whose condition is never true, because the range looks up the stamp
-    /// before it checks the condition.
+    /// Whether a request with this idempotency stamp has taken effect. It sends a write whose condition is never true,
+    /// because the range looks up the stamp before it checks the condition.
     /// </summary>
     /// <returns><c>Failure</c> says why the answer is unknown, or that another request has used the key.</returns>
-    public async Task<(Failure? Failure, bool IsRepeated)> FindRepeatedAsync(string id, IdempotencyStamp stamp, TimeSpan timeout)
+    public async Task<(Failure? Failure, bool IsRepeated)> FindRepeatedAsync(
+        string id,
+        IdempotencyStamp stamp,
+        TimeSpan timeout
+    )
     {
-        var result = await rows.WriteAsync(homes.KeyspaceOf(id), [NeverApplied(id)], stamp, mayRepeatStamp: true, timeout);
+        var result = await rows.WriteAsync(
+            homes.KeyspaceOf(id),
+            [NeverApplied(id)],
+            stamp,
+            mayRepeatStamp: true,
+            timeout
+        );
         return result.Failure switch
         {
             null => (null, result.IsRepeated),
@@ -104,5 +184,13 @@ internal sealed class SagaLog(SagaRows rows, IKeyValueStore keys, SagaDefinition
         };
     }
 
-    private static KeyWrite NeverApplied(string id) => new(SagaKeys.Row(id, 0), WriteKind.Delete, default, "", new WriteCondition(ConditionKind.VersionEquals, Timestamp.Max), TimeToLive: null);
+    private static KeyWrite NeverApplied(string id) =>
+        new(
+            SagaKeys.Row(id, 0),
+            WriteKind.Delete,
+            default,
+            "",
+            new WriteCondition(ConditionKind.VersionEquals, Timestamp.Max),
+            TimeToLive: null
+        );
 }

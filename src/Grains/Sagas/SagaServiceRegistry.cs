@@ -16,7 +16,15 @@ internal sealed class SagaServiceRegistry
 
     /// <summary>Completes a definition: steps without an input get the one that their service chooses.</summary>
     public SagaDefinition ToRunnable(SagaDefinition definition) =>
-        definition with { Steps = [.. definition.Steps.Select(step => Find(step.Service) is { } service ? step with { DefaultInput = service.InputOf } : step)] };
+        definition with
+        {
+            Steps =
+            [
+                .. definition.Steps.Select(step =>
+                    Find(step.Service) is { } service ? step with { DefaultInput = service.InputOf } : step
+                ),
+            ],
+        };
 
     /// <summary>Lists the services, actions and compensations that a definition names and that do not exist.</summary>
     public IEnumerable<string> FindProblems(SagaDefinition definition)
@@ -24,11 +32,14 @@ internal sealed class SagaServiceRegistry
         foreach (var step in definition.Steps)
         {
             if (Find(step.Service) is not { } service)
-                yield return $"step '{step.Name}': there is no service '{step.Service}'; there are {string.Join(", ", _services.Keys.Order(StringComparer.Ordinal))}";
+                yield return $"step '{step.Name}': there is no service '{step.Service}'; "
+                    + $"there are {string.Join(", ", _services.Keys.Order(StringComparer.Ordinal))}";
             else if (!service.Actions.TryGetValue(step.Action, out var compensation))
-                yield return $"step '{step.Name}': service '{step.Service}' has no action '{step.Action}'; it has {string.Join(", ", service.Actions.Keys.Order(StringComparer.Ordinal))}";
+                yield return $"step '{step.Name}': service '{step.Service}' has no action '{step.Action}'; "
+                    + $"it has {string.Join(", ", service.Actions.Keys.Order(StringComparer.Ordinal))}";
             else if (step.Compensation is not null && step.Compensation != compensation)
-                yield return $"step '{step.Name}': '{step.Action}' of service '{step.Service}' is undone by {(compensation is null ? "nothing" : $"'{compensation}'")}, not by '{step.Compensation}'";
+                yield return $"step '{step.Name}': '{step.Action}' of service '{step.Service}' is undone by "
+                    + $"{(compensation is null ? "nothing" : $"'{compensation}'")}, not by '{step.Compensation}'";
         }
     }
 }

@@ -10,8 +10,9 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Runs a saga while a silent node keeps the saga's own grain from answering. It is pinned to a node, so it needs no grain directory. It tells the own grain
-/// whenever it has read or written the log, and leaves the saga to it once that answers.
+/// Runs a saga while a silent node keeps the saga's own grain from answering. It is pinned to a node, so it needs no
+/// grain directory. It tells the own grain whenever it has read or written the log, and leaves the saga to it once that
+/// answers.
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
@@ -19,8 +20,14 @@ namespace GrainDb.Grains.Sagas;
 [Reentrant]
 [Immovable]
 internal sealed class SagaStandInGrain(
-    SagaLog log, SagaDefinitions definitions, SagaCalls calls, SagaHomes homes, IHostApplicationLifetime host, DatabaseTime time, ILogger<SagaGrain> logger)
-    : SagaActivation(log, definitions, calls, homes, host, time, logger)
+    SagaLog log,
+    SagaDefinitions definitions,
+    SagaCalls calls,
+    SagaHomes homes,
+    IHostApplicationLifetime host,
+    DatabaseTime time,
+    ILogger<SagaGrain> logger
+) : SagaActivation(log, definitions, calls, homes, host, time, logger)
 {
     protected override string Id => field ??= StandInKey.Parse(this.GetPrimaryKeyString()).Saga;
 
@@ -29,10 +36,20 @@ internal sealed class SagaStandInGrain(
 
     protected override void OnLogSeen() => HandOverAsync().Ignore();
 
-    /// <summary>A wait that ends at once makes the own grain look at the log's end. If the call fails, the supervisor wakes that grain when the saga is due.</summary>
+    /// <summary>
+    /// A wait that ends at once makes the own grain look at the log's end. If the call fails, the supervisor wakes that
+    /// grain when the saga is due.
+    /// </summary>
     private async Task HandOverAsync()
     {
-        if ((await GrainFactory.GetGrain<ISagaGrain>(Id).WaitAsync(int.MaxValue, TimeSpan.Zero, CancellationToken.None)).Failure is null)
+        if (
+            (
+                await GrainFactory
+                    .GetGrain<ISagaGrain>(Id)
+                    .WaitAsync(int.MaxValue, TimeSpan.Zero, CancellationToken.None)
+            ).Failure
+            is null
+        )
             Retire();
     }
 }

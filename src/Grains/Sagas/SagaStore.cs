@@ -12,9 +12,20 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
 
-/// <summary>The saga operations of this node. Reads use the saga's log, so they need no activation. Changes go through the saga's activation.</summary>
-internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaList list, SagaHomes homes, MetaCache meta, SagaRoutes routes, DatabaseTime time, ILogger<SagaStore> logger)
-    : ISagaStore
+/// <summary>
+/// The saga operations of this node. Reads use the saga's log, so they need no activation. Changes go through the
+/// saga's activation.
+/// </summary>
+internal sealed class SagaStore(
+    SagaLog log,
+    SagaDefinitions definitions,
+    SagaList list,
+    SagaHomes homes,
+    MetaCache meta,
+    SagaRoutes routes,
+    DatabaseTime time,
+    ILogger<SagaStore> logger
+) : ISagaStore
 {
     /// <summary>Pause before another attempt after the saga's node was lost.</summary>
     private static readonly TimeSpan LostNodePause = TimeSpan.FromMilliseconds(200);
@@ -31,13 +42,34 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         if ((WhyNot(start) ?? homes.WhyNotIn(SagaId.RegionOf(start.Id))) is { } invalid)
             return SagaAnswer.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
-        if (!SagaDefinition.IsReachable(start.Id) && (await ReadAsync(start.Id, timeout, cancellationToken)).Failure is { } absent)
-            return SagaAnswer.Failed(absent.Code == ErrorCode.SagaNotFound ? Invalid($"a saga cannot have the id '{start.Id}', because no URL path can contain it") : absent);
-        start = start with { TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null };
-        return await RepeatAsync(start.Id, (grain, left) => grain.StartAsync(start, left), "may have started", budget, cancellationToken);
+        if (
+            !SagaDefinition.IsReachable(start.Id)
+            && (await ReadAsync(start.Id, timeout, cancellationToken)).Failure is { } absent
+        )
+            return SagaAnswer.Failed(
+                absent.Code == ErrorCode.SagaNotFound
+                    ? Invalid($"a saga cannot have the id '{start.Id}', because no URL path can contain it")
+                    : absent
+            );
+        start = start with
+        {
+            TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } activity ? activity.Id : null,
+        };
+        return await RepeatAsync(
+            start.Id,
+            (grain, left) => grain.StartAsync(start, left),
+            "may have started",
+            budget,
+            cancellationToken
+        );
     }
 
-    public async Task<SagaAnswer> FindAsync(string id, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaAnswer> FindAsync(
+        string id,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, wait);
         while (SagaId.IsValid(id) && !budget.IsOver)
@@ -46,14 +78,24 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
             var waited = await WaitAsync(id, int.MaxValue, budget.Left, cancellationToken);
             if (waited is { Failure: null, Saga.Summary.HasEnded: true } || (waited.Failure is null && budget.IsOver))
                 return waited;
-            if (waited.Failure is not null && await ReadAsync(id, timeout, cancellationToken) is { } found && (found.Failure is not null || found.Saga!.Summary.HasEnded))
+            if (
+                waited.Failure is not null
+                && await ReadAsync(id, timeout, cancellationToken) is { } found
+                && (found.Failure is not null || found.Saga!.Summary.HasEnded)
+            )
                 return found;
         }
 
         return await ReadAsync(id, timeout, cancellationToken);
     }
 
-    public async Task<SagaAnswer> ActAsync(string id, SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaAnswer> ActAsync(
+        string id,
+        SagaCommand command,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (WhyNot(command) is { } invalid)
             return SagaAnswer.Failed(invalid);
@@ -67,11 +109,20 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
             : await CallAsync(id, Ask, timeout, cancellationToken);
     }
 
-    /// <remarks>Callers compute <c>StartedBefore</c> from wall clocks, but sagas store the database's time. So it is converted.</remarks>
+    /// <remarks>
+    /// Callers compute <c>StartedBefore</c> from wall clocks, but sagas store the database's time. So it is converted.
+    /// </remarks>
     public Task<SagaPage> ListAsync(SagaQuery query, TimeSpan timeout, CancellationToken cancellationToken) =>
         list.ListAsync(query with { StartedBefore = query.StartedBefore + time.Lead }, timeout, cancellationToken);
 
-    public async Task<SagaHistory> HistoryAsync(string id, int from, int limit, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaHistory> HistoryAsync(
+        string id,
+        int from,
+        int limit,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!SagaId.IsValid(id))
             return SagaHistory.Failed(NotFound(id));
@@ -80,40 +131,83 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         {
             // Also read the previous row: it tells whether the saga ended there.
             var first = Math.Max(from - 1, 0);
-            var (failure, rows, isMore) = await log.ReadRowsAsync(id, first, limit + from - first, timeout, cancellationToken);
+            var (failure, rows, isMore) = await log.ReadRowsAsync(
+                id,
+                first,
+                limit + from - first,
+                timeout,
+                cancellationToken
+            );
             if (failure is not null)
                 return SagaHistory.Failed(failure);
             if (rows.Count == 0)
-                return SagaHistory.Failed(first == 0 ? NotFound(id) : Invalid($"saga '{id}' has no event {first}: start from an earlier one"));
+                return SagaHistory.Failed(
+                    first == 0 ? NotFound(id) : Invalid($"saga '{id}' has no event {first}: start from an earlier one")
+                );
             var isComplete = !isMore && IsLast(rows[^1]);
-            var wanted = rows.Select((row, index) => new SagaRow(first + index, NameOf(row), row)).Where(row => row.Sequence >= from).ToList();
+            var wanted = rows.Select((row, index) => new SagaRow(first + index, NameOf(row), row))
+                .Where(row => row.Sequence >= from)
+                .ToList();
             if (wanted.Count > 0 || isComplete || budget.IsOver)
-                return new SagaHistory { Rows = wanted, Next = from + wanted.Count, IsComplete = isComplete };
+                return new SagaHistory
+                {
+                    Rows = wanted,
+                    Next = from + wanted.Count,
+                    IsComplete = isComplete,
+                };
             if ((await WaitAsync(id, from, budget.Left, cancellationToken)).Failure is { Code: ErrorCode.SagaNotFound })
-                await Task.Delay(LostNodePause, time, cancellationToken); // the saga was deleted, or its activation is new; the log tells
+                // The saga was deleted, or its activation is new; the log tells.
+                await Task.Delay(LostNodePause, time, cancellationToken);
         }
     }
 
     public Task<SagaDefinitionAnswer> PutDefinitionAsync(
-        string name, int version, ReadOnlyMemory<byte> definition, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        definitions.PutAsync(name, version, definition, idempotency, timeout, cancellationToken);
+        string name,
+        int version,
+        ReadOnlyMemory<byte> definition,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => definitions.PutAsync(name, version, definition, idempotency, timeout, cancellationToken);
 
-    public Task<SagaDefinitionAnswer> FindDefinitionAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken) =>
+    public Task<SagaDefinitionAnswer> FindDefinitionAsync(
+        string name,
+        int version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
         SagaDefinition.IsName(name, SagaLimits.MaxNameLength)
             ? definitions.ReadAsync(name, version, timeout, cancellationToken)
-            : Task.FromResult(SagaDefinitionAnswer.Failed(Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, "there is no definition of that name")));
+            : Task.FromResult(
+                SagaDefinitionAnswer.Failed(
+                    Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, "there is no definition of that name")
+                )
+            );
 
-    public async Task<SagaDefinitionPage> ListDefinitionsAsync(string? cursor, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaDefinitionPage> ListDefinitionsAsync(
+        string? cursor,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!SagaCursor.TryParse(cursor, out var place))
             return SagaDefinitionPage.Failed(SagaCursor.Invalid);
         var (failure, items, resume) = await definitions.ListAsync(place.Resume, limit, timeout, cancellationToken);
         return failure is null
-            ? new SagaDefinitionPage { Items = items, Cursor = resume is null ? null : new SagaCursor(0, resume).ToString() }
+            ? new SagaDefinitionPage
+            {
+                Items = items,
+                Cursor = resume is null ? null : new SagaCursor(0, resume).ToString(),
+            }
             : SagaDefinitionPage.Failed(failure);
     }
 
-    private static Failure NotFound(string id) => Failure.NotApplied(ErrorCode.SagaNotFound, $"there is no saga '{(id.Length <= SagaLimits.MaxIdLength ? id : id[..SagaLimits.MaxIdLength])}'");
+    private static Failure NotFound(string id) =>
+        Failure.NotApplied(
+            ErrorCode.SagaNotFound,
+            $"there is no saga '{(id.Length <= SagaLimits.MaxIdLength ? id : id[..SagaLimits.MaxIdLength])}'"
+        );
 
     private static Failure? WhyNot(SagaStart start)
     {
@@ -130,13 +224,20 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
             return Invalid($"a signal's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -");
         if (command.Reason.Length > SagaLimits.MaxReasonLength || command.Actor.Length > SagaLimits.MaxReasonLength)
             return Invalid($"actor and reason have at most {SagaLimits.MaxReasonLength} characters");
-        return CheckDocument(command.Payload, command.Kind == SagaCommandKind.Signal ? "the signal's payload" : "the output", isRequired: false);
+        return CheckDocument(
+            command.Payload,
+            command.Kind == SagaCommandKind.Signal ? "the signal's payload" : "the output",
+            isRequired: false
+        );
     }
 
     private static Failure? CheckDocument(ReadOnlyMemory<byte> json, string what, bool isRequired)
     {
         if (json.Length > SagaLimits.MaxDocumentBytes)
-            return Failure.NotApplied(ErrorCode.RequestTooLarge, $"{what} has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}");
+            return Failure.NotApplied(
+                ErrorCode.RequestTooLarge,
+                $"{what} has {json.Length} bytes; the limit is {SagaLimits.MaxDocumentBytes}"
+            );
         if (json.IsEmpty && !isRequired)
             return null;
         if (!Utf8.IsValid(json.Span))
@@ -160,7 +261,8 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         return document.RootElement.GetProperty("event").GetString()!;
     }
 
-    private static bool IsLast(ReadOnlyMemory<byte> row) => SagaJson.Decode(row.Span) is SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close };
+    private static bool IsLast(ReadOnlyMemory<byte> row) =>
+        SagaJson.Decode(row.Span) is SagaEvent.Ended or SagaEvent.Operator { Action: SagaOperatorAction.Close };
 
     private async Task<SagaAnswer> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -176,21 +278,34 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         }
         catch (Exception exception) when (exception is InvalidDataException or JsonException)
         {
-            return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Internal, $"the log of saga {id} cannot be used: {exception.Message}"));
+            return SagaAnswer.Failed(
+                Failure.NotApplied(ErrorCode.Internal, $"the log of saga {id} cannot be used: {exception.Message}")
+            );
         }
     }
 
-    /// <summary>Waits until a saga has changed. On failures other than a missing saga it pauses, so that the caller can try again at once.</summary>
+    /// <summary>
+    /// Waits until a saga has changed. On failures other than a missing saga it pauses, so that the caller can try
+    /// again at once.
+    /// </summary>
     private async Task<SagaAnswer> WaitAsync(string id, int rows, TimeSpan wait, CancellationToken cancellationToken)
     {
         var waiting = new TimeBudget(time, wait < LongestWait ? wait : LongestWait);
         try
         {
-            var answer = await routes.CallAsync(id, grain => grain.WaitAsync(rows, waiting.Left, cancellationToken), new TimeBudget(time, LongestWait * 3), cancellationToken);
+            var answer = await routes.CallAsync(
+                id,
+                grain => grain.WaitAsync(rows, waiting.Left, cancellationToken),
+                new TimeBudget(time, LongestWait * 3),
+                cancellationToken
+            );
             if (answer.Failure is null or { Code: ErrorCode.SagaNotFound })
                 return answer;
         }
-        catch (Exception exception) when (GrainCalls.IsCallFailure(exception) || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception exception)
+            when (GrainCalls.IsCallFailure(exception)
+                || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            )
         {
             SagasLog.NotWaited(logger, id, exception.Message);
         }
@@ -199,23 +314,55 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the saga's node did not answer"));
     }
 
-    /// <summary>Sends a request that takes effect once however often it arrives, again and again while a lost node leaves its outcome open.</summary>
-    private async Task<SagaAnswer> RepeatAsync(string id, Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask, string doubt, TimeBudget budget, CancellationToken cancellationToken)
+    /// <summary>
+    /// Sends a request that takes effect once however often it arrives, again and again while a lost node leaves its
+    /// outcome open.
+    /// </summary>
+    private async Task<SagaAnswer> RepeatAsync(
+        string id,
+        Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask,
+        string doubt,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         for (var isFirst = true; ; isFirst = false)
         {
             var answer = await CallAsync(id, ask, budget.Left, cancellationToken);
 
             // An earlier attempt may still arrive. Only a refusal that holds for good holds for that too.
-            if (!isFirst && answer.Failure is { Outcome: Outcome.NotApplied, Code: not (ErrorCode.IdempotencyMismatch or ErrorCode.SagaStateConflict or ErrorCode.SagaPastPivot) } refusal)
-                return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {id} {doubt}; {refusal.Detail}"));
-            if (answer.Failure is not { Code: ErrorCode.OutcomeUnknown } || !await budget.TryPauseAsync(LostNodePause, cancellationToken))
+            if (
+                !isFirst
+                && answer.Failure
+                    is {
+                        Outcome: Outcome.NotApplied,
+                        Code: not (
+                            ErrorCode.IdempotencyMismatch
+                            or ErrorCode.SagaStateConflict
+                            or ErrorCode.SagaPastPivot
+                        )
+                    } refusal
+            )
+                return SagaAnswer.Failed(
+                    Failure.Unknown(ErrorCode.OutcomeUnknown, $"saga {id} {doubt}; {refusal.Detail}")
+                );
+            if (
+                answer.Failure is not { Code: ErrorCode.OutcomeUnknown }
+                || !await budget.TryPauseAsync(LostNodePause, cancellationToken)
+            )
                 return answer;
         }
     }
 
-    /// <remarks>A call that a node rejected also has an unknown outcome, because an earlier attempt may have had an effect.</remarks>
-    private async Task<SagaAnswer> CallAsync(string id, Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <remarks>
+    /// A call that a node rejected also has an unknown outcome, because an earlier attempt may have had an effect.
+    /// </remarks>
+    private async Task<SagaAnswer> CallAsync(
+        string id,
+        Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         try
@@ -224,11 +371,21 @@ internal sealed class SagaStore(SagaLog log, SagaDefinitions definitions, SagaLi
         }
         catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
         {
-            return SagaAnswer.Failed(Failure.NotApplied(ErrorCode.RegionUnreachable, $"saga {id} runs in another region, and {exception.Message}"));
+            return SagaAnswer.Failed(
+                Failure.NotApplied(
+                    ErrorCode.RegionUnreachable,
+                    $"saga {id} runs in another region, and {exception.Message}"
+                )
+            );
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            return SagaAnswer.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"the node of saga {id} did not answer in time; its history shows the outcome"));
+            return SagaAnswer.Failed(
+                Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    $"the node of saga {id} did not answer in time; its history shows the outcome"
+                )
+            );
         }
     }
 }

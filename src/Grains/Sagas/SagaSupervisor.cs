@@ -15,12 +15,21 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Wakes live sagas that are overdue, for example after their node died. Each node supervises the ranges of sagas that it leads. So every live
-/// saga has exactly one supervising node, without another election or more state. Waking a running saga is harmless.
+/// Wakes live sagas that are overdue, for example after their node died. Each node supervises the ranges of sagas that
+/// it leads. So every live saga has exactly one supervising node, without another election or more state. Waking a
+/// running saga is harmless.
 /// </summary>
 internal sealed class SagaSupervisor(
-    NodeOptions node, SagaHomes homes, LocalRanges local, ReplicaHost host, LiveNodes live, SagaDefinitions definitions, IGrainFactory grains, DatabaseTime time,
-    ILogger<SagaSupervisor> logger) : BackgroundLoop
+    NodeOptions node,
+    SagaHomes homes,
+    LocalRanges local,
+    ReplicaHost host,
+    LiveNodes live,
+    SagaDefinitions definitions,
+    IGrainFactory grains,
+    DatabaseTime time,
+    ILogger<SagaSupervisor> logger
+) : BackgroundLoop
 {
     /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -44,11 +53,30 @@ internal sealed class SagaSupervisor(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         using var meter = _meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
-        meter.CreateObservableGauge("graindb.saga.live", () => _counts.Live, "{saga}", "Sagas that have not ended, in the ranges that this node leads.");
-        meter.CreateObservableGauge("graindb.saga.stuck", () => _counts.Stuck, "{saga}", "Sagas that need a person to continue, in the ranges that this node leads.");
-        meter.CreateObservableGauge("graindb.saga.overdue", () => Overdue, "{saga}", "Sagas that have not ended and are past their deadline, in the ranges that this node leads.");
-        var pause = new SupervisionPause(
-            time, () => HasNodesChanged(LiveNames()) || homes.Keyspaces.SelectMany(map => map.Ranges).Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id)));
+        meter.CreateObservableGauge(
+            "graindb.saga.live",
+            () => _counts.Live,
+            "{saga}",
+            "Sagas that have not ended, in the ranges that this node leads."
+        );
+        meter.CreateObservableGauge(
+            "graindb.saga.stuck",
+            () => _counts.Stuck,
+            "{saga}",
+            "Sagas that need a person to continue, in the ranges that this node leads."
+        );
+        meter.CreateObservableGauge(
+            "graindb.saga.overdue",
+            () => Overdue,
+            "{saga}",
+            "Sagas that have not ended and are past their deadline, in the ranges that this node leads."
+        );
+        var pause = new SupervisionPause(time, () =>
+            HasNodesChanged(LiveNames())
+            || homes
+                .Keyspaces.SelectMany(map => map.Ranges)
+                .Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id))
+        );
         while (!stopping.IsCancellationRequested)
         {
             var began = time.GetTimestamp();
@@ -61,14 +89,22 @@ internal sealed class SagaSupervisor(
 
     private bool HasNodesChanged(HashSet<string> nodes) => !nodes.SetEquals(_lastNodes);
 
-    /// <summary>Wakes due sagas at once if a node joined or left, or if this node has just begun to lead the range: their activations may be lost.</summary>
+    /// <summary>
+    /// Wakes due sagas at once if a node joined or left, or if this node has just begun to lead the range: their
+    /// activations may be lost.
+    /// </summary>
     private async Task RoundAsync(CancellationToken stopping)
     {
         var nodes = LiveNames();
         var isChanged = HasNodesChanged(nodes);
         var counts = new Counts(0, 0, 0);
         var led = new HashSet<RangeId>();
-        foreach (var (keyspace, range) in homes.Keyspaces.SelectMany(map => map.Ranges, (map, range) => (map.Keyspace, range)))
+        foreach (
+            var (keyspace, range) in homes.Keyspaces.SelectMany(
+                map => map.Ranges,
+                (map, range) => (map.Keyspace, range)
+            )
+        )
         {
             if (local.Find(range.Id) is not { } leader)
             {
@@ -79,9 +115,16 @@ internal sealed class SagaSupervisor(
             led.Add(range.Id);
             try
             {
-                counts += await SuperviseAsync(leader, range, keyspace.FailedOverAt.ToTime(), isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : Patience, stopping);
+                counts += await SuperviseAsync(
+                    leader,
+                    range,
+                    keyspace.FailedOverAt.ToTime(),
+                    isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : Patience,
+                    stopping
+                );
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 SagasLog.NotSupervised(logger, exception, range.Id);
             }
@@ -90,18 +133,34 @@ internal sealed class SagaSupervisor(
         (_counts, _lastNodes, _lastRanges) = (counts, nodes, led);
     }
 
-    /// <summary>After a restart of all its nodes or a failover, no request may come that makes a node lead the range. So its first live voter asks for that.</summary>
+    /// <summary>
+    /// After a restart of all its nodes or a failover, no request may come that makes a node lead the range. So its
+    /// first live voter asks for that.
+    /// </summary>
     private void WakeRange(RangeDescriptor range)
     {
         if (host.FindOpen(range.Id) is { ExpectsLeader: true })
             return; // it has a leader, or the replicas elect the next one by themselves
         var up = range.Nodes.Where(name => live.Find(name) is not null).ToList();
-        if (up.Count * 2 > range.Replicas.Length && up[0] == node.Name && !host.IsLeaving && live.FindCutOff(range) is null)
+        if (
+            up.Count * 2 > range.Replicas.Length
+            && up[0] == node.Name
+            && !host.IsLeaving
+            && live.FindCutOff(range) is null
+        )
             grains.GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync().Ignore();
     }
 
-    /// <summary>Also wakes the sagas that were under way at a forced failover, so that they are held and show as stuck.</summary>
-    private async Task<Counts> SuperviseAsync(RangeLeader leader, RangeDescriptor range, DateTimeOffset failedOverAt, TimeSpan patience, CancellationToken stopping)
+    /// <summary>
+    /// Also wakes the sagas that were under way at a forced failover, so that they are held and show as stuck.
+    /// </summary>
+    private async Task<Counts> SuperviseAsync(
+        RangeLeader leader,
+        RangeDescriptor range,
+        DateTimeOffset failedOverAt,
+        TimeSpan patience,
+        CancellationToken stopping
+    )
     {
         var counts = new Counts(0, 0, 0);
         for (var i = 0; i < SagaKeys.Buckets; i++)
@@ -112,16 +171,33 @@ internal sealed class SagaSupervisor(
             var end = ScanQuery.EndOfPrefix(start)!.Value.ToArray();
             while (true)
             {
-                var page = await leader.ScanAsync(new RangeScan(start, end, Timestamp.Zero, RowsPerPage, Reverse: false, KeysOnly: false, KeyLimits.MaxScanPageBytes, Filter: null, range.Generation));
+                var page = await leader.ScanAsync(
+                    new RangeScan(
+                        start,
+                        end,
+                        Timestamp.Zero,
+                        RowsPerPage,
+                        Reverse: false,
+                        KeysOnly: false,
+                        KeyLimits.MaxScanPageBytes,
+                        Filter: null,
+                        range.Generation
+                    )
+                );
                 if (page.Failure is not null)
                     return counts; // no longer the leader
                 var rows = Decode(page.Items, range.Id);
-                counts += new Counts(page.Items.Count, rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward), 0);
+                counts += new Counts(
+                    page.Items.Count,
+                    rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward),
+                    0
+                );
                 var overdue = time.GetUtcNow() - patience;
                 await Parallel.ForEachAsync(
                     rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
                     new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
-                    async (row, token) => await WakeAsync(row.Id).WaitAsync(token));
+                    async (row, token) => await WakeAsync(row.Id).WaitAsync(token)
+                );
                 counts += new Counts(0, 0, await CountOverdueAsync(rows, stopping));
                 if (page.ResumeKey is not { } resume)
                     break;
@@ -140,7 +216,12 @@ internal sealed class SagaSupervisor(
         {
             try
             {
-                var (_, definition) = await definitions.FindAsync(sagas.Key.Definition, sagas.Key.Version, DefinitionPatience, stopping);
+                var (_, definition) = await definitions.FindAsync(
+                    sagas.Key.Definition,
+                    sagas.Key.Version,
+                    DefinitionPatience,
+                    stopping
+                );
                 if (definition?.Deadline is { } deadline)
                     overdue += sagas.Count(row => row.StartedAt + deadline < time.GetUtcNow());
             }
@@ -185,6 +266,7 @@ internal sealed class SagaSupervisor(
 
     private sealed record Counts(int Live, int Stuck, int Overdue)
     {
-        public static Counts operator +(Counts left, Counts right) => new(left.Live + right.Live, left.Stuck + right.Stuck, left.Overdue + right.Overdue);
+        public static Counts operator +(Counts left, Counts right) =>
+            new(left.Live + right.Live, left.Stuck + right.Stuck, left.Overdue + right.Overdue);
     }
 }

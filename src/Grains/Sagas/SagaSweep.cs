@@ -13,19 +13,28 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Deletes sagas whose retention has ended, in the ranges of sagas that this node leads. It first deletes the effect records of their services
-/// and then the log. After a crash in between, the log is still there, and the next round repeats both.
+/// Deletes sagas whose retention has ended, in the ranges of sagas that this node leads. It first deletes the effect
+/// records of their services and then the log. After a crash in between, the log is still there, and the next round
+/// repeats both.
 /// <para>
-/// Invariant: an effect record outlives every call that it must recognize. A call lasts at most for its step's timeout (<see cref="SagaLimits.MaxTimeout"/>),
-/// and the shortest retention is several times as long.
+/// Invariant: an effect record outlives every call that it must recognize. A call lasts at most for its step's timeout
+/// (<see cref="SagaLimits.MaxTimeout"/>), and the shortest retention is several times as long.
 /// </para>
 /// <para>
-/// A new saga may have the same id. Its records are younger than half of the retention, and the old saga's records are older, so even a late round deletes only
-/// the old ones. The log is deleted only while the old saga's <c>over</c> row exists.
+/// A new saga may have the same id. Its records are younger than half of the retention, and the old saga's records are
+/// older, so even a late round deletes only the old ones. The log is deleted only while the old saga's <c>over</c> row
+/// exists.
 /// </para>
 /// </summary>
 internal sealed class SagaSweep(
-    NodeOptions node, SagaHomes homes, LocalRanges local, SagaDefinitions definitions, SagaServiceRegistry services, DatabaseTime time, ILogger<SagaSweep> logger) : BackgroundLoop
+    NodeOptions node,
+    SagaHomes homes,
+    LocalRanges local,
+    SagaDefinitions definitions,
+    SagaServiceRegistry services,
+    DatabaseTime time,
+    ILogger<SagaSweep> logger
+) : BackgroundLoop
 {
     private const int SagasPerPage = 50;
 
@@ -37,7 +46,10 @@ internal sealed class SagaSweep(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        var pause = node.SagaRetention / 10 is var tenth && tenth < ShortestPause ? ShortestPause : tenth < LongestPause ? tenth : LongestPause;
+        var pause =
+            node.SagaRetention / 10 is var tenth && tenth < ShortestPause ? ShortestPause
+            : tenth < LongestPause ? tenth
+            : LongestPause;
         using var timer = new SharedTimer(pause, time);
         while (await timer.WaitForNextTickAsync(stopping))
             await SweepAsync(time.GetUtcNow(), node.SagaRetention, stopping);
@@ -54,18 +66,28 @@ internal sealed class SagaSweep(
             {
                 await SweepAsync(leader, range, now - retention, Timestamp.FromTime(now - (retention / 2)), stopping);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 SagasLog.NotSwept(logger, exception, range.Id);
             }
         }
     }
 
-    private async Task SweepAsync(RangeLeader leader, RangeDescriptor range, DateTimeOffset before, Timestamp cutoff, CancellationToken stopping)
+    private async Task SweepAsync(
+        RangeLeader leader,
+        RangeDescriptor range,
+        DateTimeOffset before,
+        Timestamp cutoff,
+        CancellationToken stopping
+    )
     {
         for (var bucket = 0; bucket < SagaKeys.Buckets; bucket++)
         {
-            var (start, end) = (SagaKeys.OverOf(SagaKeys.BucketName(bucket), before: null), SagaKeys.OverOf(SagaKeys.BucketName(bucket), before));
+            var (start, end) = (
+                SagaKeys.OverOf(SagaKeys.BucketName(bucket), before: null),
+                SagaKeys.OverOf(SagaKeys.BucketName(bucket), before)
+            );
             if (!range.Contains(start))
                 continue;
             while (!stopping.IsCancellationRequested)
@@ -73,7 +95,10 @@ internal sealed class SagaSweep(
                 var page = await ScanAsync(leader, range, start, end, SagasPerPage, keysOnly: false);
                 if (page.Failure is not null)
                     return; // no longer the leader
-                var over = page.Items.Select(item => (Row: item, Saga: Decode(item, range.Id))).Where(each => each.Saga is not null).ToList();
+                var over = page
+                    .Items.Select(item => (Row: item, Saga: Decode(item, range.Id)))
+                    .Where(each => each.Saga is not null)
+                    .ToList();
                 if (over.Count > 0 && await ForgetAsync([.. over.Select(each => each.Saga!)], cutoff, stopping))
                 {
                     foreach (var (row, saga) in over)
@@ -94,7 +119,12 @@ internal sealed class SagaSweep(
         var steps = new List<(string Service, string Saga, string Step)>();
         foreach (var saga in sagas)
         {
-            var (failure, definition) = await definitions.FindAsync(saga.Definition, saga.Version, ReadTimeout, stopping);
+            var (failure, definition) = await definitions.FindAsync(
+                saga.Definition,
+                saga.Version,
+                ReadTimeout,
+                stopping
+            );
             if (definition is null)
             {
                 Report(saga.Id, failure!);
@@ -104,9 +134,17 @@ internal sealed class SagaSweep(
             steps.AddRange(definition.Steps.Select(step => (step.Service, saga.Id, step.Name)));
         }
 
-        foreach (var (service, kept) in steps.GroupBy(step => step.Service).Select(group => (services.Find(group.Key), group)))
+        foreach (
+            var (service, kept) in steps
+                .GroupBy(step => step.Service)
+                .Select(group => (services.Find(group.Key), group))
+        )
         {
-            foreach (var some in service is null ? [] : kept.Select(step => (step.Saga, step.Step)).Chunk(Participants.Participant.MaxForgottenAtOnce))
+            foreach (
+                var some in service is null
+                    ? []
+                    : kept.Select(step => (step.Saga, step.Step)).Chunk(Participants.Participant.MaxForgottenAtOnce)
+            )
             {
                 if (await service!.ForgetAsync(some, cutoff, stopping) is { } failure)
                 {
@@ -119,17 +157,25 @@ internal sealed class SagaSweep(
         return true;
     }
 
-    /// <summary>An unreachable region is reported elsewhere, and would repeat here for every page of every round.</summary>
+    /// <summary>
+    /// An unreachable region is reported elsewhere, and would repeat here for every page of every round.
+    /// </summary>
     private void Report(string saga, Failure failure)
     {
         if (failure.Code != ErrorCode.RegionUnreachable)
             SagasLog.NotForgotten(logger, saga, failure.Detail);
     }
 
-    /// <summary>Deletes the log and the index row in one write, because the rest of a log would look like a different saga.</summary>
+    /// <summary>
+    /// Deletes the log and the index row in one write, because the rest of a log would look like a different saga.
+    /// </summary>
     private static async Task RemoveAsync(RangeLeader leader, RangeDescriptor range, ScanItem over, string saga)
     {
-        var removals = new List<KeyWrite> { Remove(over.Key, new WriteCondition(ConditionKind.VersionEquals, over.Version)), Remove(SagaKeys.Index(saga, hasEnded: true), WriteCondition.None) };
+        var removals = new List<KeyWrite>
+        {
+            Remove(over.Key, new WriteCondition(ConditionKind.VersionEquals, over.Version)),
+            Remove(SagaKeys.Index(saga, hasEnded: true), WriteCondition.None),
+        };
         foreach (var prefix in new[] { SagaKeys.Log(saga), SagaKeys.QuotedKeys(saga) })
         {
             var (start, end) = (prefix, ScanQuery.EndOfPrefix(prefix)!.Value.ToArray());
@@ -149,10 +195,30 @@ internal sealed class SagaSweep(
             SagaInstruments.Removed.Add(1);
     }
 
-    private static KeyWrite Remove(ReadOnlyMemory<byte> key, WriteCondition condition) => new(key, WriteKind.Delete, default, "", condition, TimeToLive: null);
+    private static KeyWrite Remove(ReadOnlyMemory<byte> key, WriteCondition condition) =>
+        new(key, WriteKind.Delete, default, "", condition, TimeToLive: null);
 
-    private static async ValueTask<ScanResult> ScanAsync(RangeLeader leader, RangeDescriptor range, byte[] start, byte[] end, int limit, bool keysOnly) =>
-        await leader.ScanAsync(new RangeScan(start, end, Timestamp.Zero, limit, Reverse: false, keysOnly, KeyLimits.MaxScanPageBytes, Filter: null, range.Generation));
+    private static async ValueTask<ScanResult> ScanAsync(
+        RangeLeader leader,
+        RangeDescriptor range,
+        byte[] start,
+        byte[] end,
+        int limit,
+        bool keysOnly
+    ) =>
+        await leader.ScanAsync(
+            new RangeScan(
+                start,
+                end,
+                Timestamp.Zero,
+                limit,
+                Reverse: false,
+                keysOnly,
+                KeyLimits.MaxScanPageBytes,
+                Filter: null,
+                range.Generation
+            )
+        );
 
     private SagaOver? Decode(ScanItem row, RangeId range)
     {

@@ -12,19 +12,37 @@ internal static partial class SagasLog
     [LoggerMessage(1601, LogLevel.Warning, "saga {Saga} is stuck in step {Step}: {Reason}")]
     public static partial void Stuck(ILogger logger, string saga, string step, string? reason);
 
-    [LoggerMessage(1602, LogLevel.Information, "saga {Saga}: the outcome of an append was {Outcome}, reading the log again: {Reason}")]
+    [LoggerMessage(
+        1602,
+        LogLevel.Information,
+        "saga {Saga}: the outcome of an append was {Outcome}, reading the log again: {Reason}"
+    )]
     public static partial void ReadAgain(ILogger logger, string saga, string outcome, string? reason);
 
     [LoggerMessage(1603, LogLevel.Error, "saga {Saga}: its log is unusable, and the saga does not continue")]
     public static partial void Unusable(ILogger logger, Exception exception, string saga);
 
-    [LoggerMessage(1604, LogLevel.Error, "saga {Saga}: service {Service} threw an exception in {Action}; treating the outcome as unknown")]
-    public static partial void ServiceThrew(ILogger logger, Exception exception, string saga, string service, string action);
+    [LoggerMessage(
+        1604,
+        LogLevel.Error,
+        "saga {Saga}: service {Service} threw an exception in {Action}; treating the outcome as unknown"
+    )]
+    public static partial void ServiceThrew(
+        ILogger logger,
+        Exception exception,
+        string saga,
+        string service,
+        string action
+    );
 
     [LoggerMessage(1605, LogLevel.Error, "range {Range}: the supervision of live sagas failed")]
     public static partial void NotSupervised(ILogger logger, Exception exception, RangeId range);
 
-    [LoggerMessage(1606, LogLevel.Error, "could not store the built-in saga definition {Name} version {Version}: {Reason}")]
+    [LoggerMessage(
+        1606,
+        LogLevel.Error,
+        "could not store the built-in saga definition {Name} version {Version}: {Reason}"
+    )]
     public static partial void NotStored(ILogger logger, string name, int version, string reason);
 
     [LoggerMessage(1607, LogLevel.Error, "range {Range}: a row of the saga index is unreadable")]
@@ -42,6 +60,10 @@ internal static partial class SagasLog
     [LoggerMessage(1611, LogLevel.Error, "range {Range}: could not delete sagas whose retention has ended")]
     public static partial void NotSwept(ILogger logger, Exception exception, RangeId range);
 
-    [LoggerMessage(1612, LogLevel.Warning, "could not delete saga {Saga} and others whose retention has ended; trying again later: {Reason}")]
+    [LoggerMessage(
+        1612,
+        LogLevel.Warning,
+        "could not delete saga {Saga} and others whose retention has ended; trying again later: {Reason}"
+    )]
     public static partial void NotForgotten(ILogger logger, string saga, string reason);
 }

@@ -12,10 +12,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Places the ranges anew when nodes join, leave, are lost or get another weight, and after splits. Ends operations whose ranges have arrived.
-/// One live node does it, the first by name. When it dies
-/// the next one goes on, since everything it needs is in the meta range. Each change is one write that fails if the meta range has changed since it was read, so two nodes that
-/// both believe that they are the balancer do no harm. The moves themselves are made by the leaders of strong ranges, and by <see cref="PartitionMoves"/>.
+/// Places the ranges anew when nodes join, leave, are lost or get another weight, and after splits. Ends operations
+/// whose ranges have arrived. One live node does it, the first by name. When it dies the next one goes on, since
+/// everything it needs is in the meta range. Each change is one write that fails if the meta range has changed since it
+/// was read, so two nodes that both believe that they are the balancer do no harm. The moves themselves are made by the
+/// leaders of strong ranges, and by <see cref="PartitionMoves"/>.
 /// </summary>
 internal sealed class Balancer(
     NodeOptions node,
@@ -28,7 +29,8 @@ internal sealed class Balancer(
     StrayReplicas strays,
     IGrainFactory grains,
     TimeProvider time,
-    ILogger<Balancer> logger) : BackgroundLoop
+    ILogger<Balancer> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
 
@@ -59,7 +61,8 @@ internal sealed class Balancer(
                 if (meta.Current is { Catalog.IsFresh: false } snapshot)
                     await RoundAsync(snapshot, stopping);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 BalancerLog.RoundFailed(logger, exception.Message);
             }
@@ -75,7 +78,20 @@ internal sealed class Balancer(
             return;
         if (!snapshot.Lost.SetEquals(gone))
         {
-            await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.BalancerKey, (snapshot.Balancer ?? new BalancerRow("", IsOff: false)) with { Lost = [.. gone] })], stopping);
+            await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                [
+                    MetaChange.Put(
+                        MetaRows.BalancerKey,
+                        (snapshot.Balancer ?? new BalancerRow("", IsOff: false)) with
+                        {
+                            Lost = [.. gone],
+                        }
+                    ),
+                ],
+                stopping
+            );
             return;
         }
 
@@ -88,7 +104,10 @@ internal sealed class Balancer(
         WakeIdle(meta.Current!);
     }
 
-    /// <summary>Keyspaces that are being made are waited for: the plan could not name their ranges, and nobody would look at them again.</summary>
+    /// <summary>
+    /// Keyspaces that are being made are waited for: the plan could not name their ranges, and nobody would look at
+    /// them again.
+    /// </summary>
     private async Task BeginAsync(CancellationToken stopping)
     {
         if (FindReason(meta.Current!) is null && !AreSplitsDue(meta.Current!))
@@ -98,11 +117,24 @@ internal sealed class Balancer(
         var reason = FindReason(snapshot);
         if (reason is null && !AreSplitsDue(snapshot))
             return;
-        var operation = OperationRows.FindUnfinished(snapshot) ?? new OperationRow(Guid.NewGuid().ToString("N"), reason ?? OperationKind.Rebalance, Node: null, time.GetUtcNow());
+        var operation = OperationRows.FindUnfinished(snapshot)
+            ?? new OperationRow(
+                Guid.NewGuid().ToString("N"),
+                reason ?? OperationKind.Rebalance,
+                Node: null,
+                time.GetUtcNow()
+            );
         var plan = reason is null
             ? PlacementPlanner.PlanAfterSplits(snapshot, snapshot.Balancer!.SplitKeyspaces!, sizeOf)
             : PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), sizeOf);
-        if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation), stopping) && plan.Ranges.Any(planned => planned.Moves))
+        if (
+            await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation),
+                stopping
+            ) && plan.Ranges.Any(planned => planned.Moves)
+        )
             BalancerLog.Began(logger, operation.Kind, operation.Id, plan.Ranges.Count(planned => planned.Moves));
         TellWhoKeepsFewReplicas(snapshot);
     }
@@ -116,7 +148,9 @@ internal sealed class Balancer(
         if (basis.Length == 0 || snapshot.KeyspaceRows.Any(row => row.State == KeyspaceState.Creating))
             return null;
         if (basis != snapshot.Balancer?.Basis)
-            return time.GetElapsedTime(_basisSince) < node.BalanceAfter ? null : snapshot.Lost.Count > 0 ? OperationKind.Repair : OperationKind.Rebalance;
+            return time.GetElapsedTime(_basisSince) < node.BalanceAfter ? null
+                : snapshot.Lost.Count > 0 ? OperationKind.Repair
+                : OperationKind.Rebalance;
         if (snapshot.Balancer.IsPartial)
             return snapshot.Moves.Any(move => !move.IsReached) ? null : OperationKind.Rebalance;
         if (!ReferenceEquals(snapshot, _counted))
@@ -125,12 +159,16 @@ internal sealed class Balancer(
     }
 
     /// <summary>
-    /// Whether the parts of split ranges should go to their own nodes now. Nothing is urgent about it. So it waits until the splits pause, because a range that
-    /// moves cannot be split; until no operation runs, which it would cancel; and until all nodes are up.
+    /// Whether the parts of split ranges should go to their own nodes now. Nothing is urgent about it. So it waits
+    /// until the splits pause, because a range that moves cannot be split; until no operation runs, which it would
+    /// cancel; and until all nodes are up.
     /// </summary>
     private bool AreSplitsDue(MetaSnapshot snapshot)
     {
-        if (snapshot.Balancer is not { IsOff: false, IsPartial: false, SplitKeyspaces: [_, ..] } || snapshot.Balancer.Basis != _basis)
+        if (
+            snapshot.Balancer is not { IsOff: false, IsPartial: false, SplitKeyspaces: [_, ..] }
+            || snapshot.Balancer.Basis != _basis
+        )
             return false;
         if (snapshot.Catalog.NextRangeId != _nextRange)
             (_nextRange, _nextRangeSince) = (snapshot.Catalog.NextRangeId, time.GetTimestamp());
@@ -138,12 +176,17 @@ internal sealed class Balancer(
             && !snapshot.Splits.Any()
             && snapshot.KeyspaceRows.All(row => row.State != KeyspaceState.Creating)
             && snapshot.Operations.All(operation => operation.State != OperationState.Running)
-            && snapshot.Members.All(member => snapshot.Lost.Contains(member.Name) || live.Find(member.Name) is not null);
+            && snapshot.Members.All(member =>
+                snapshot.Lost.Contains(member.Name) || live.Find(member.Name) is not null
+            );
     }
 
     private void TellWhoKeepsFewReplicas(MetaSnapshot snapshot)
     {
-        if (string.Join(", ", PlacementPlanner.FindFewReplicas(snapshot)) is not { Length: > 0 } names || names == _told)
+        if (
+            string.Join(", ", PlacementPlanner.FindFewReplicas(snapshot)) is not { Length: > 0 } names
+            || names == _told
+        )
             return;
         _told = names;
         BalancerLog.FewReplicas(logger, names);
@@ -152,16 +195,26 @@ internal sealed class Balancer(
     private async Task<bool> TryEndAsync(MetaSnapshot snapshot, CancellationToken stopping)
     {
         var changes = new List<MetaChange>();
-        var done = snapshot.Operations.Where(operation => operation.State == OperationState.Running && OperationRows.IsDone(snapshot, operation)).ToList();
-        changes.AddRange(done.Select(operation => OperationRows.End(snapshot, operation, OperationState.Done, time.GetUtcNow())));
+        var done = snapshot
+            .Operations.Where(operation =>
+                operation.State == OperationState.Running && OperationRows.IsDone(snapshot, operation)
+            )
+            .ToList();
+        changes.AddRange(
+            done.Select(operation => OperationRows.End(snapshot, operation, OperationState.Done, time.GetUtcNow()))
+        );
 
         // What ended operations left behind goes one round later, because an operation ends with the sums of its moves.
-        changes.AddRange(snapshot.Moves
-            .Where(move => move is { IsReached: true, Leaving: null or [] } && !OperationRows.IsShown(snapshot, move))
-            .Select(move => move.Range)
-            .Concat(snapshot.DeletedMoves)
-            .Take(MaxDeleted)
-            .Select(range => MetaChange.Delete(MetaRows.MoveKey(range))));
+        changes.AddRange(
+            snapshot
+                .Moves.Where(move =>
+                    move is { IsReached: true, Leaving: null or [] } && !OperationRows.IsShown(snapshot, move)
+                )
+                .Select(move => move.Range)
+                .Concat(snapshot.DeletedMoves)
+                .Take(MaxDeleted)
+                .Select(range => MetaChange.Delete(MetaRows.MoveKey(range)))
+        );
         if (changes.Count == 0 || !await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, stopping))
             return false;
         foreach (var view in done.Select(operation => OperationRows.View(snapshot, operation, waitingFor: null)))
@@ -174,22 +227,46 @@ internal sealed class Balancer(
         return true;
     }
 
-    /// <summary>A live node says itself whether it has nothing left. One that is lost is removed as soon as no range counts on it.</summary>
+    /// <summary>
+    /// A live node says itself whether it has nothing left. One that is lost is removed as soon as no range counts on
+    /// it.
+    /// </summary>
     private async Task<bool> TryRemoveNodeAsync(MetaSnapshot snapshot, CancellationToken stopping)
     {
-        var empty = snapshot.Nodes
-            .Where(row => row is { IsLeaving: true, State: NodeState.Draining } && (row.IsEmpty || snapshot.Lost.Contains(row.Name)) && !OperationRows.Holds(snapshot, row.Name))
+        var empty = snapshot
+            .Nodes.Where(row =>
+                row is { IsLeaving: true, State: NodeState.Draining }
+                && (row.IsEmpty || snapshot.Lost.Contains(row.Name))
+                && !OperationRows.Holds(snapshot, row.Name)
+            )
             .ToList();
-        return empty.Count > 0 && await meta.TryChangeAsync(
-            snapshot, snapshot.Catalog, empty.Select(row => MetaChange.Put(MetaRows.NodeKey(row.Name), row with { State = NodeState.Removed })), stopping);
+        return empty.Count > 0
+            && await meta.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                empty.Select(row => MetaChange.Put(MetaRows.NodeKey(row.Name), row with { State = NodeState.Removed })),
+                stopping
+            );
     }
 
-    /// <summary>Only a leader moves or splits a strong range, and deletes what it left; an idle range has none. Goes round, so that ranges that cannot be led do not keep the others waiting.</summary>
+    /// <summary>
+    /// Only a leader moves or splits a strong range, and deletes what it left; an idle range has none. Goes round, so
+    /// that ranges that cannot be led do not keep the others waiting.
+    /// </summary>
     private void WakeIdle(MetaSnapshot snapshot)
     {
-        var waiting = snapshot.Moves
-            .Where(move => (!move.IsReached || (move.Leaving ?? []).Any(replica => live.Find(replica.Node) is not null || snapshot.FindNode(replica.Node) is null or { State: NodeState.Removed }))
-                && snapshot.FindRange(move.Range) is { } range && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong })
+        var waiting = snapshot
+            .Moves.Where(move =>
+                (
+                    !move.IsReached
+                    || (move.Leaving ?? []).Any(replica =>
+                        live.Find(replica.Node) is not null
+                        || snapshot.FindNode(replica.Node) is null or { State: NodeState.Removed }
+                    )
+                )
+                && snapshot.FindRange(move.Range) is { } range
+                && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
+            )
             .Select(move => move.Range.Value)
             .Union(RuleProgress.FindUncut(snapshot).Select(range => range.Id.Value))
             .OrderBy(range => range <= _lastWoken)
@@ -204,9 +281,17 @@ internal sealed class Balancer(
 /// <summary>What ranges that changed their nodes have moved.</summary>
 internal static class BalancerInstruments
 {
-    public static readonly Counter<long> Moved = ProcessMeter.Meter.CreateCounter<long>("graindb.balancer.moved", "By", "Bytes that completed operations have sent to new replicas.");
+    public static readonly Counter<long> Moved = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.balancer.moved",
+        "By",
+        "Bytes that completed operations have sent to new replicas."
+    );
 
-    public static readonly Counter<long> Forecast = ProcessMeter.Meter.CreateCounter<long>("graindb.balancer.forecast", "By", "Bytes that completed operations were expected to send.");
+    public static readonly Counter<long> Forecast = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.balancer.forecast",
+        "By",
+        "Bytes that completed operations were expected to send."
+    );
 }
 
 /// <summary>Log messages of the balancer: event ids 2300–2399.</summary>
@@ -215,12 +300,28 @@ internal static partial class BalancerLog
     [LoggerMessage(2300, LogLevel.Information, "{Kind} {Operation} began: {Ranges} ranges change their nodes")]
     public static partial void Began(ILogger logger, OperationKind kind, string operation, int ranges);
 
-    [LoggerMessage(2301, LogLevel.Information, "{Kind} {Operation} is done: {Ranges} ranges moved with {Moved} bytes; {Forecast} were expected")]
-    public static partial void Ended(ILogger logger, OperationKind kind, string operation, int ranges, long moved, long forecast);
+    [LoggerMessage(
+        2301,
+        LogLevel.Information,
+        "{Kind} {Operation} is done: {Ranges} ranges moved with {Moved} bytes; {Forecast} were expected"
+    )]
+    public static partial void Ended(
+        ILogger logger,
+        OperationKind kind,
+        string operation,
+        int ranges,
+        long moved,
+        long forecast
+    );
 
     [LoggerMessage(2302, LogLevel.Warning, "the balancer could not go on; it tries again: {Reason}")]
     public static partial void RoundFailed(ILogger logger, string reason);
 
-    [LoggerMessage(2303, LogLevel.Warning, "keyspaces with fewer than 3 replicas: {Keyspaces}. Raise replicationFactor with PATCH /v1/keyspaces/NAME if that was not wanted")]
+    [LoggerMessage(
+        2303,
+        LogLevel.Warning,
+        "keyspaces with fewer than 3 replicas: {Keyspaces}. "
+            + "Raise replicationFactor with PATCH /v1/keyspaces/NAME if that was not wanted"
+    )]
     public static partial void FewReplicas(ILogger logger, string keyspaces);
 }

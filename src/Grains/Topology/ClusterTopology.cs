@@ -10,27 +10,53 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Operators' changes of the cluster. Each is one conditional write of the meta range: what the nodes should be, and where the ranges should go for that. From then on the
-/// leaders and the <see cref="Balancer"/> carry it out, whatever becomes of this node.
+/// Operators' changes of the cluster. Each is one conditional write of the meta range: what the nodes should be, and
+/// where the ranges should go for that. From then on the leaders and the <see cref="Balancer"/> carry it out, whatever
+/// becomes of this node.
 /// </summary>
-internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaCache view, NodeStorage storage, LiveNodes live, RangeSizes sizes, TimeProvider time) : IClusterTopology
+internal sealed class ClusterTopology(
+    NodeOptions node,
+    MetaRequests meta,
+    MetaCache view,
+    NodeStorage storage,
+    LiveNodes live,
+    RangeSizes sizes,
+    TimeProvider time
+) : IClusterTopology
 {
     /// <summary>Ranges that a refusal names.</summary>
     private const int MaxNamed = 10;
 
-    public bool IsRemoved => view.Current?.FindNode(node.Name) is { State: NodeState.Removed } row && row.Incarnation == storage.Identity.Incarnation;
+    public bool IsRemoved =>
+        view.Current?.FindNode(node.Name) is { State: NodeState.Removed } row
+        && row.Incarnation == storage.Identity.Incarnation;
 
     public Task<OperationView> SetWeightAsync(string name, double weight, CancellationToken cancellationToken) =>
         ChangeAsync(OperationKind.Weight, name, row => row with { Weight = weight }, cancellationToken);
 
     public Task<OperationView> DrainAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(OperationKind.Drain, name, row => row with { State = NodeState.Draining, IsLeaving = false }, cancellationToken);
+        ChangeAsync(
+            OperationKind.Drain,
+            name,
+            row => row with { State = NodeState.Draining, IsLeaving = false },
+            cancellationToken
+        );
 
     public Task<OperationView> ActivateAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(OperationKind.Activate, name, row => row with { State = NodeState.Active, IsLeaving = false }, cancellationToken);
+        ChangeAsync(
+            OperationKind.Activate,
+            name,
+            row => row with { State = NodeState.Active, IsLeaving = false },
+            cancellationToken
+        );
 
     public Task<OperationView> DecommissionAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(OperationKind.Decommission, name, row => row with { State = NodeState.Draining, IsLeaving = true }, cancellationToken);
+        ChangeAsync(
+            OperationKind.Decommission,
+            name,
+            row => row with { State = NodeState.Draining, IsLeaving = true },
+            cancellationToken
+        );
 
     public async Task<OperationView> CommitPlanAsync(string plan, CancellationToken cancellationToken)
     {
@@ -40,41 +66,81 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
             var snapshot = await ReadAsync(cancellationToken);
             if (snapshot.Operations.FirstOrDefault(operation => operation.Id == plan) is { } begun)
                 return View(snapshot, begun); // the same request again
-            if (snapshot.Plans.FirstOrDefault(row => row.Id == plan) is not { } found || time.GetUtcNow() - found.MadeAt > RingPlans.KeptFor)
-                throw Failed(ErrorCode.PlanNotFound, $"there is no plan '{plan}'; plans are kept for {RingPlans.KeptFor.TotalMinutes:0} minutes");
+            if (
+                snapshot.Plans.FirstOrDefault(row => row.Id == plan) is not { } found
+                || time.GetUtcNow() - found.MadeAt > RingPlans.KeptFor
+            )
+                throw Failed(
+                    ErrorCode.PlanNotFound,
+                    $"there is no plan '{plan}'; plans are kept for {RingPlans.KeptFor.TotalMinutes:0} minutes"
+                );
             if (found.Request.Add.Count > 0)
-                throw Failed(ErrorCode.InvalidRequest, $"the plan adds {found.Request.Add[0].Name}: start that node, and it takes its share by itself");
+                throw Failed(
+                    ErrorCode.InvalidRequest,
+                    $"the plan adds {found.Request.Add[0].Name}: start that node, and it takes its share by itself"
+                );
             var nodes = RingPlans.Apply(snapshot, found.Request);
             var placement = PlacementPlanner.Plan(snapshot, nodes, spreads: true, sizeOf);
             if (placement.Fingerprint() != found.Fingerprint)
-                throw Failed(ErrorCode.PlanOutdated, "the cluster changed since the plan was made: it would move other ranges now");
+                throw Failed(
+                    ErrorCode.PlanOutdated,
+                    "the cluster changed since the plan was made: it would move other ranges now"
+                );
             Check(snapshot, found.Request.Remove, placement);
             var operation = new OperationRow(plan, OperationKind.Plan, Node: null, time.GetUtcNow());
-            if (await TryBeginAsync(snapshot, nodes, placement, operation, [MetaChange.Delete(MetaRows.PlanKey(plan))], cancellationToken) is { } view)
+            if (
+                await TryBeginAsync(
+                    snapshot,
+                    nodes,
+                    placement,
+                    operation,
+                    [MetaChange.Delete(MetaRows.PlanKey(plan))],
+                    cancellationToken
+                ) is
+                { } view
+            )
                 return view;
         }
     }
 
-    public async Task<KeyspacePlan> PlanKeyspaceAsync(string keyspace, KeyspacePatch patch, CancellationToken cancellationToken)
+    public async Task<KeyspacePlan> PlanKeyspaceAsync(
+        string keyspace,
+        KeyspacePatch patch,
+        CancellationToken cancellationToken
+    )
     {
         var sizeOf = await sizes.AskAsync(cancellationToken);
-        return KeyspacePlans.Of(await meta.RefreshAsync(cancellationToken), keyspace, patch, sizeOf, sizes.ForecastSeconds);
+        return KeyspacePlans.Of(
+            await meta.RefreshAsync(cancellationToken),
+            keyspace,
+            patch,
+            sizeOf,
+            sizes.ForecastSeconds
+        );
     }
 
     public async Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        return [.. snapshot.Operations.OrderByDescending(operation => operation.StartedAt).Select(operation => View(snapshot, operation))];
+        return
+        [
+            .. snapshot
+                .Operations.OrderByDescending(operation => operation.StartedAt)
+                .Select(operation => View(snapshot, operation)),
+        ];
     }
 
     public async Task<OperationView?> GetOperationAsync(string id, CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        return snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } found ? View(snapshot, found) : null;
+        return snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } found
+            ? View(snapshot, found)
+            : null;
     }
 
     /// <summary>
-    /// Ranges that have not arrived stay where they are, unless another node that leaves or is lost holds them. A node that the operation was to empty takes ranges again.
+    /// Ranges that have not arrived stay where they are, unless another node that leaves or is lost holds them. A node
+    /// that the operation was to empty takes ranges again.
     /// </summary>
     public async Task<OperationView?> CancelAsync(string id, CancellationToken cancellationToken)
     {
@@ -87,15 +153,34 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
             if (found.State != OperationState.Running)
                 return View(snapshot, found);
             if (found.FollowsRules)
-                throw Failed(ErrorCode.InvalidRequest, $"operation {id} carries out the regions of keyspaces and cannot be cancelled; change the regions back instead");
+                throw Failed(
+                    ErrorCode.InvalidRequest,
+                    $"operation {id} carries out the regions of keyspaces and cannot be cancelled; "
+                        + "change the regions back instead"
+                );
             bool StaysNow(NodeRow row) => found.Empties && row.Name == found.Node && row.State == NodeState.Draining;
-            var nodes = snapshot.Nodes.Select(row => StaysNow(row) ? row with { State = NodeState.Active, IsLeaving = false } : row).ToList();
-            var rest = new OperationRow(Guid.NewGuid().ToString("N"), OperationKind.Repair, Node: null, time.GetUtcNow());
-            await TryBeginAsync(snapshot, nodes, PlacementPlanner.Plan(snapshot, nodes, spreads: false, sizeOf), rest, [], cancellationToken);
+            var nodes = snapshot
+                .Nodes.Select(row => StaysNow(row) ? row with { State = NodeState.Active, IsLeaving = false } : row)
+                .ToList();
+            var rest = new OperationRow(
+                Guid.NewGuid().ToString("N"),
+                OperationKind.Repair,
+                Node: null,
+                time.GetUtcNow()
+            );
+            await TryBeginAsync(
+                snapshot,
+                nodes,
+                PlacementPlanner.Plan(snapshot, nodes, spreads: false, sizeOf),
+                rest,
+                [],
+                cancellationToken
+            );
         }
     }
 
-    public async Task<bool> IsBalancingAsync(CancellationToken cancellationToken) => (await meta.RefreshAsync(cancellationToken)).Balancer is not { IsOff: true };
+    public async Task<bool> IsBalancingAsync(CancellationToken cancellationToken) =>
+        (await meta.RefreshAsync(cancellationToken)).Balancer is not { IsOff: true };
 
     public async Task SetBalancingAsync(bool isOn, CancellationToken cancellationToken)
     {
@@ -106,12 +191,25 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
 
             // Without a basis the ranges are placed anew: what was left undone meanwhile is caught up with.
             var changed = balancer with { IsOff = !isOn, Basis = isOn ? "" : balancer.Basis };
-            if (balancer.IsOff != isOn || await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(MetaRows.BalancerKey, changed)], cancellationToken))
+            if (
+                balancer.IsOff != isOn
+                || await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    [MetaChange.Put(MetaRows.BalancerKey, changed)],
+                    cancellationToken
+                )
+            )
                 return;
         }
     }
 
-    private async Task<OperationView> ChangeAsync(OperationKind kind, string name, Func<NodeRow, NodeRow> change, CancellationToken cancellationToken)
+    private async Task<OperationView> ChangeAsync(
+        OperationKind kind,
+        string name,
+        Func<NodeRow, NodeRow> change,
+        CancellationToken cancellationToken
+    )
     {
         var operation = new OperationRow(Guid.NewGuid().ToString("N"), kind, name, time.GetUtcNow());
         while (true)
@@ -130,32 +228,61 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
     }
 
     private async Task<OperationView?> TryBeginAsync(
-        MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, PlacementPlan placement, OperationRow operation, IEnumerable<MetaChange> others, CancellationToken cancellationToken)
+        MetaSnapshot snapshot,
+        IReadOnlyList<NodeRow> nodes,
+        PlacementPlan placement,
+        OperationRow operation,
+        IEnumerable<MetaChange> others,
+        CancellationToken cancellationToken
+    )
     {
-        var changed = nodes.Where(row => snapshot.FindNode(row.Name) != row).Select(row => MetaChange.Put(MetaRows.NodeKey(row.Name), row));
+        var changed = nodes
+            .Where(row => snapshot.FindNode(row.Name) != row)
+            .Select(row => MetaChange.Put(MetaRows.NodeKey(row.Name), row));
         var catalog = snapshot.Catalog with { RingVersion = snapshot.Catalog.RingVersion + 1 };
-        if (!await meta.TryChangeAsync(snapshot, catalog, OperationRows.Begin(snapshot, nodes, placement, operation).Concat(changed).Concat(others), cancellationToken))
+        if (
+            !await meta.TryChangeAsync(
+                snapshot,
+                catalog,
+                OperationRows.Begin(snapshot, nodes, placement, operation).Concat(changed).Concat(others),
+                cancellationToken
+            )
+        )
             return null;
         var after = await meta.RefreshAsync(cancellationToken);
         return View(after, after.Operations.FirstOrDefault(row => row.Id == operation.Id) ?? operation);
     }
 
-    /// <exception cref="GrainDbException">A node that is to be empty would have to keep a range, because there are too few others.</exception>
+    /// <exception cref="GrainDbException">
+    /// A node that is to be empty would have to keep a range, because there are too few others.
+    /// </exception>
     private static void Check(MetaSnapshot snapshot, IReadOnlyCollection<string> emptied, PlacementPlan placement)
     {
         if (RuleProgress.FindLastReaders(snapshot, emptied) is var (keyspace, region))
-            throw Failed(ErrorCode.WouldLoseReplicas, $"keyspace '{keyspace}' has readers in region {region}, which would have no active node; change its regions first");
+            throw Failed(
+                ErrorCode.WouldLoseReplicas,
+                $"keyspace '{keyspace}' has readers in region {region}, which would have no active node; "
+                    + "change its regions first"
+            );
         var targets = placement.Ranges.ToDictionary(planned => planned.Range.Id, planned => planned.Target);
-        var stuck = snapshot.Ranges
-            .Where(range => snapshot.FindActive(range.Keyspace) is not null && (targets.GetValueOrDefault(range.Id) ?? [.. range.Nodes]).Any(emptied.Contains))
+        var stuck = snapshot
+            .Ranges.Where(range =>
+                snapshot.FindActive(range.Keyspace) is not null
+                && (targets.GetValueOrDefault(range.Id) ?? [.. range.Nodes]).Any(emptied.Contains)
+            )
             .OrderBy(range => range.Id.Value)
             .ToList();
         if (stuck.Count == 0)
             return;
-        var named = string.Join(", ", stuck.Take(MaxNamed).Select(range => $"{range.Id} ({range.Keyspace}, {range.Replicas.Length} replicas)"));
+        var named = string.Join(
+            ", ",
+            stuck.Take(MaxNamed).Select(range => $"{range.Id} ({range.Keyspace}, {range.Replicas.Length} replicas)")
+        );
         throw Failed(
             ErrorCode.WouldLoseReplicas,
-            $"{stuck.Count} ranges need a replica on {string.Join(", ", emptied)}, because too few other nodes take ranges: {named}{(stuck.Count > MaxNamed ? ", …" : "")}");
+            $"{stuck.Count} ranges need a replica on {string.Join(", ", emptied)}, "
+                + $"because too few other nodes take ranges: {named}{(stuck.Count > MaxNamed ? ", …" : "")}"
+        );
     }
 
     private async Task<MetaSnapshot> ReadAsync(CancellationToken cancellationToken)
@@ -163,8 +290,13 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
         var snapshot = await meta.RefreshAsync(cancellationToken);
         if (!snapshot.MayMove)
         {
-            var older = snapshot.Members.First(row => row.RecordFormat < NodeRow.MovesRanges && !snapshot.Lost.Contains(row.Name));
-            throw Failed(ErrorCode.Unavailable, $"node {older.Name} runs an earlier version, which does not know ranges that move; upgrade it first");
+            var older = snapshot.Members.First(row =>
+                row.RecordFormat < NodeRow.MovesRanges && !snapshot.Lost.Contains(row.Name)
+            );
+            throw Failed(
+                ErrorCode.Unavailable,
+                $"node {older.Name} runs an earlier version, which does not know ranges that move; upgrade it first"
+            );
         }
 
         return snapshot;
@@ -174,18 +306,34 @@ internal sealed class ClusterTopology(NodeOptions node, MetaRequests meta, MetaC
     {
         var shown = OperationRows.View(snapshot, operation, WhatFor(snapshot, operation));
         return shown is { State: OperationState.Running, WaitingFor: null }
-            ? shown with { SecondsLeft = sizes.ForecastSeconds(shown.Moves.Where(move => move.State == OperationState.Running).Select(move => move.Bytes)) }
+            ? shown with
+            {
+                SecondsLeft = sizes.ForecastSeconds(
+                    shown.Moves.Where(move => move.State == OperationState.Running).Select(move => move.Bytes)
+                ),
+            }
             : shown;
     }
 
     private string? WhatFor(MetaSnapshot snapshot, OperationRow operation)
     {
-        if (operation.FollowsRules && RuleProgress.FindDown(snapshot, operation, name => live.Find(name) is not null) is [_, ..] needed)
+        if (
+            operation.FollowsRules
+            && RuleProgress.FindDown(snapshot, operation, name => live.Find(name) is not null) is [_, ..] needed
+        )
             return $"{string.Join(", ", needed)}: down; the rules need nodes there";
         var moves = snapshot.Moves.Where(move => !move.IsReached).ToList();
-        var down = moves.SelectMany(move => move.Target).Distinct(StringComparer.Ordinal).Where(name => live.Find(name) is null).Order(StringComparer.Ordinal).ToList();
-        return down.Count > 0 ? $"{string.Join(", ", down)}: down; after {node.DeadNodeTimeout.TotalMinutes:0} minutes the ranges go elsewhere"
-            : operation.Kind == OperationKind.Decommission && moves.Count == 0 ? $"{operation.Node} deletes its replicas and delivers the hints that it keeps for others"
+        var down = moves
+            .SelectMany(move => move.Target)
+            .Distinct(StringComparer.Ordinal)
+            .Where(name => live.Find(name) is null)
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        return down.Count > 0
+                ? $"{string.Join(", ", down)}: down; "
+                    + $"after {node.DeadNodeTimeout.TotalMinutes:0} minutes the ranges go elsewhere"
+            : operation.Kind == OperationKind.Decommission && moves.Count == 0
+                ? $"{operation.Node} deletes its replicas and delivers the hints that it keeps for others"
             : null;
     }
 

@@ -12,13 +12,17 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Moves eventual partitions, a few at a time: (1) the partition's rows name old and new replicas, and every level is met in both; (2) the new nodes make their replicas and have them compared
-/// with all others; (3) when each of them is complete, the row names the new ones only; (4) the old ones are compared once more and deleted, by their nodes. Each step follows from the rows
-/// and from what the nodes report, so whoever does the next one does not matter. Why this loses nothing: docs/protocols/eventual.md.
+/// Moves eventual partitions, a few at a time: (1) the partition's rows name old and new replicas, and every level is
+/// met in both; (2) the new nodes make their replicas and have them compared with all others; (3) when each of them is
+/// complete, the row names the new ones only; (4) the old ones are compared once more and deleted, by their nodes. Each
+/// step follows from the rows and from what the nodes report, so whoever does the next one does not matter. Why this
+/// loses nothing: docs/protocols/eventual.md.
 /// </summary>
 internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>Partitions that have old and new replicas at a time: each of them costs its clients the work of both.</summary>
+    /// <summary>
+    /// Partitions that have old and new replicas at a time: each of them costs its clients the work of both.
+    /// </summary>
     private const int MaxAtOnce = 8;
 
     private static readonly TimeSpan ReportPatience = TimeSpan.FromSeconds(2);
@@ -28,8 +32,13 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
     {
         if (FindMoving(meta.Current!) is not [_, ..] moving)
             return;
-        var newcomers = moving.SelectMany(partition => partition.Move.Incoming ?? []).Select(replica => replica.Node).Distinct(StringComparer.Ordinal);
-        var reports = (await Task.WhenAll(newcomers.Select(name => ReportAsync(name, cancellationToken)))).SelectMany(replicas => replicas).ToDictionary(replica => replica.Replica);
+        var newcomers = moving
+            .SelectMany(partition => partition.Move.Incoming ?? [])
+            .Select(replica => replica.Node)
+            .Distinct(StringComparer.Ordinal);
+        var reports = (await Task.WhenAll(newcomers.Select(name => ReportAsync(name, cancellationToken))))
+            .SelectMany(replicas => replicas)
+            .ToDictionary(replica => replica.Replica);
 
         // The rows are read after the reports: a replica that reported itself complete stays complete.
         var snapshot = await meta.RefreshAsync(cancellationToken);
@@ -42,57 +51,117 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
     /// <param name="snapshot">What is.</param>
     /// <param name="reports">What the new replicas say of themselves, by id.</param>
     /// <param name="isLive">Whether a node is up.</param>
-    public static IEnumerable<MetaChange> Next(MetaSnapshot snapshot, IReadOnlyDictionary<Guid, ReplicaReport> reports, Func<string, bool> isLive)
+    public static IEnumerable<MetaChange> Next(
+        MetaSnapshot snapshot,
+        IReadOnlyDictionary<Guid, ReplicaReport> reports,
+        Func<string, bool> isLive
+    )
     {
         var moving = FindMoving(snapshot);
-        var free = MaxAtOnce - moving.Count(partition => partition.Move.Incoming is not null && HasEnoughLeft(partition.Range));
+        var free =
+            MaxAtOnce
+            - moving.Count(partition => partition.Move.Incoming is not null && HasEnoughLeft(partition.Range));
         foreach (var (move, range) in moving)
         {
-            var isWanted = (move.Incoming ?? range.Replicas).Select(replica => replica.Node).ToHashSet(StringComparer.Ordinal).SetEquals(move.Target);
+            var isWanted = (move.Incoming ?? range.Replicas)
+                .Select(replica => replica.Node)
+                .ToHashSet(StringComparer.Ordinal)
+                .SetEquals(move.Target);
             if (move.IsReached)
             {
-                // Nodes delete the replicas that left them, also after they were lost for a while. Those of removed nodes are gone.
-                var left = (move.Leaving ?? []).Where(replica => snapshot.FindNode(replica.Node) is not (null or { State: NodeState.Removed }) || isLive(replica.Node)).ToArray();
+                // Nodes delete the replicas that left them, also after they were lost for a while. Those of removed
+                // nodes are gone.
+                var left = (move.Leaving ?? [])
+                    .Where(replica =>
+                        snapshot.FindNode(replica.Node) is not (null or { State: NodeState.Removed })
+                        || isLive(replica.Node)
+                    )
+                    .ToArray();
                 if (left.Length < (move.Leaving ?? []).Length)
                     yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with { Leaving = left });
             }
             else if (move.Incoming is null && isWanted)
             {
-                yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with { IsReached = true, Moved = move.Moved ?? 0 });
+                yield return MetaChange.Put(
+                    MetaRows.MoveKey(range.Id),
+                    move with
+                    {
+                        IsReached = true,
+                        Moved = move.Moved ?? 0,
+                    }
+                );
             }
-            else if (move.Incoming is null && free > 0 && HasEnoughLeft(range) && move.Target.All(name => range.On(name) is not null || CanJoin(move, name)))
+            else if (
+                move.Incoming is null
+                && free > 0
+                && HasEnoughLeft(range)
+                && move.Target.All(name => range.On(name) is not null || CanJoin(move, name))
+            )
             {
                 free--;
-                ReplicaDescriptor[] incoming = [.. move.Target.Select(name => range.On(name) ?? new ReplicaDescriptor(name, Guid.NewGuid()))];
+                ReplicaDescriptor[] incoming =
+                [
+                    .. move.Target.Select(name => range.On(name) ?? new ReplicaDescriptor(name, Guid.NewGuid())),
+                ];
                 yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with { Incoming = incoming });
-                yield return MetaChange.Put(MetaRows.RangeKey(range.Id), range with { Generation = range.Generation + 1 });
+                yield return MetaChange.Put(
+                    MetaRows.RangeKey(range.Id),
+                    range with
+                    {
+                        Generation = range.Generation + 1,
+                    }
+                );
             }
             else if (move.Incoming is { } unwanted && !isWanted)
             {
-                // The replicas before have everything, so the move can begin anew. A newcomer that stayed would not have been compared under the new configuration.
-                yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with { Incoming = null, Leaving = [.. (move.Leaving ?? []).Union(unwanted.Except(range.Replicas))] });
-                yield return MetaChange.Put(MetaRows.RangeKey(range.Id), range with { Generation = range.Generation + 1 });
+                // The replicas before have everything, so the move can begin anew. A newcomer that stayed would not
+                // have been compared under the new configuration.
+                yield return MetaChange.Put(
+                    MetaRows.MoveKey(range.Id),
+                    move with
+                    {
+                        Incoming = null,
+                        Leaving = [.. (move.Leaving ?? []).Union(unwanted.Except(range.Replicas))],
+                    }
+                );
+                yield return MetaChange.Put(
+                    MetaRows.RangeKey(range.Id),
+                    range with
+                    {
+                        Generation = range.Generation + 1,
+                    }
+                );
             }
-            else if (move.Incoming is { } incoming && incoming.Except(range.Replicas).ToList() is var fresh && fresh.TrueForAll(IsComplete))
+            else if (
+                move.Incoming is { } incoming
+                && incoming.Except(range.Replicas).ToList() is var fresh
+                && fresh.TrueForAll(IsComplete)
+            )
             {
                 var before = new PartitionConfiguration(range.Generation, range.Replicas, [], [])
                 {
                     Coordinators = range.Coordinators,
                     Regions = EventualPartitions.RegionsOf(snapshot, range.Nodes.Concat(move.Target)),
                 };
-                yield return MetaChange.Put(MetaRows.RangeKey(range.Id), range with
-                {
-                    Generation = range.Generation + 1,
-                    Replicas = incoming,
-                    Coordinators = IdempotencyCoordinator.After(before, incoming),
-                });
-                yield return MetaChange.Put(MetaRows.MoveKey(range.Id), move with
-                {
-                    Incoming = null,
-                    IsReached = true,
-                    Moved = (move.Moved ?? 0) + fresh.Sum(replica => Math.Max(0, reports[replica.Id].Bytes)),
-                    Leaving = [.. (move.Leaving ?? []).Union(range.Replicas.Except(incoming))],
-                });
+                yield return MetaChange.Put(
+                    MetaRows.RangeKey(range.Id),
+                    range with
+                    {
+                        Generation = range.Generation + 1,
+                        Replicas = incoming,
+                        Coordinators = IdempotencyCoordinator.After(before, incoming),
+                    }
+                );
+                yield return MetaChange.Put(
+                    MetaRows.MoveKey(range.Id),
+                    move with
+                    {
+                        Incoming = null,
+                        IsReached = true,
+                        Moved = (move.Moved ?? 0) + fresh.Sum(replica => Math.Max(0, reports[replica.Id].Bytes)),
+                        Leaving = [.. (move.Leaving ?? []).Union(range.Replicas.Except(incoming))],
+                    }
+                );
             }
         }
 
@@ -101,16 +170,19 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
         // A replica that left the node is deleted first, and for that it is compared with those that count.
         bool CanJoin(MoveRow move, string name) => isLive(name) && !(move.Leaving ?? []).Any(left => left.Node == name);
 
-        bool IsComplete(ReplicaDescriptor replica) => reports.GetValueOrDefault(replica.Id) is { Eventual: { IsJoined: true, NeedsRepair: false } };
+        bool IsComplete(ReplicaDescriptor replica) =>
+            reports.GetValueOrDefault(replica.Id) is { Eventual: { IsJoined: true, NeedsRepair: false } };
     }
 
     private static List<(MoveRow Move, RangeDescriptor Range)> FindMoving(MetaSnapshot snapshot) =>
-    [
-        .. snapshot.Moves
-            .Select(move => (Move: move, Range: snapshot.FindRange(move.Range)!))
-            .Where(partition => snapshot.FindActive(partition.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual })
-            .OrderBy(partition => partition.Range.Id.Value),
-    ];
+        [
+            .. snapshot
+                .Moves.Select(move => (Move: move, Range: snapshot.FindRange(move.Range)!))
+                .Where(partition =>
+                    snapshot.FindActive(partition.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual }
+                )
+                .OrderBy(partition => partition.Range.Id.Value),
+        ];
 
     /// <summary>If a node does not answer, its replicas count as incomplete.</summary>
     private async Task<ReplicaReport[]> ReportAsync(string name, CancellationToken cancellationToken)
@@ -119,7 +191,9 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
             return [];
         try
         {
-            return (await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)).Replicas;
+            return (
+                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)
+            ).Replicas;
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

@@ -7,25 +7,45 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>How large the ranges are, as far as their nodes tell, and how long it takes to move them.</summary>
-internal sealed class RangeSizes(MetaCache meta, LiveNodes live, SilentNodes silent, IGrainFactory grains, ReplicationOptions options, TimeProvider time)
+internal sealed class RangeSizes(
+    MetaCache meta,
+    LiveNodes live,
+    SilentNodes silent,
+    IGrainFactory grains,
+    ReplicationOptions options,
+    TimeProvider time
+)
 {
-    /// <summary>What a move adds to an operation besides its bytes: rows of the meta range, the change of voters, a hand-over. Several run at a time.</summary>
+    /// <summary>
+    /// What a move adds to an operation besides its bytes: rows of the meta range, the change of voters, a hand-over.
+    /// Several run at a time.
+    /// </summary>
     private const double SecondsPerMove = 0.25;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <returns>The size of each range at the first of its nodes that answers. If none does, the range has no size: a move does not wait for a forecast.</returns>
+    /// <returns>
+    /// The size of each range at the first of its nodes that answers. If none does, the range has no size: a move does
+    /// not wait for a forecast.
+    /// </returns>
     public async Task<Func<RangeId, RangeSize>> AskAsync(CancellationToken cancellationToken)
     {
-        var answers = await Task.WhenAll(live.Names().Where(Measures).Select(name => AskAsync(name, cancellationToken)));
+        var answers = await Task.WhenAll(
+            live.Names().Where(Measures).Select(name => AskAsync(name, cancellationToken))
+        );
         var replicas = answers.SelectMany(sizes => sizes).ToLookup(size => size.Replica);
-        return range => meta.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null) is { } found
-            ? new RangeSize(found.Keys, found.Bytes)
-            : default;
+        return range =>
+            meta.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null)
+                is { } found
+                ? new RangeSize(found.Keys, found.Bytes)
+                : default;
     }
 
-    /// <summary>About how long it takes to move replicas of these sizes, if clients do not slow the moves down.</summary>
-    public double ForecastSeconds(IEnumerable<long?> bytes) => Math.Ceiling(bytes.Sum(each => SecondsPerMove + ((double)(each ?? 0) / options.MaxSnapshotBytesPerSecond)));
+    /// <summary>
+    /// About how long it takes to move replicas of these sizes, if clients do not slow the moves down.
+    /// </summary>
+    public double ForecastSeconds(IEnumerable<long?> bytes) =>
+        Math.Ceiling(bytes.Sum(each => SecondsPerMove + ((double)(each ?? 0) / options.MaxSnapshotBytesPerSecond)));
 
     private bool Measures(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.SplitsRanges };
 
@@ -33,7 +53,9 @@ internal sealed class RangeSizes(MetaCache meta, LiveNodes live, SilentNodes sil
     {
         try
         {
-            return await silent.UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).MeasureAsync()).WaitAsync(Patience, time, cancellationToken);
+            return await silent
+                .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).MeasureAsync())
+                .WaitAsync(Patience, time, cancellationToken);
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {

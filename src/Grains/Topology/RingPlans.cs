@@ -12,26 +12,40 @@ internal static class RingPlans
 
     public static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
 
-    /// <summary>The nodes as the request wants them. A node that is removed leaves for good, when it holds nothing any more.</summary>
+    /// <summary>
+    /// The nodes as the request wants them. A node that is removed leaves for good, when it holds nothing any more.
+    /// </summary>
     /// <exception cref="GrainDbException">The request names a node that does not exist.</exception>
     public static IReadOnlyList<NodeRow> Apply(MetaSnapshot snapshot, RingPlanRequest request)
     {
-        var unknown = request.Remove.Concat(request.Weights.Keys).FirstOrDefault(name => snapshot.FindNode(name) is null or { State: NodeState.Removed });
+        var unknown = request
+            .Remove.Concat(request.Weights.Keys)
+            .FirstOrDefault(name => snapshot.FindNode(name) is null or { State: NodeState.Removed });
         if (unknown is not null)
             throw new GrainDbException(Failure.NotApplied(ErrorCode.InvalidRequest, $"there is no node '{unknown}'"));
         return
         [
-            .. snapshot.Nodes.Select(row => request.Remove.Contains(row.Name) ? row with { State = NodeState.Draining, IsLeaving = true }
+            .. snapshot.Nodes.Select(row =>
+                request.Remove.Contains(row.Name) ? row with { State = NodeState.Draining, IsLeaving = true }
                 : request.Weights.TryGetValue(row.Name, out var weight) ? row with { Weight = weight }
-                : row),
-            .. request.Add.Select(added => new NodeRow(added.Name, Guid.Empty, added.Region, added.Weight, NodeState.Active, Http: null)),
+                : row
+            ),
+            .. request.Add.Select(added => new NodeRow(
+                added.Name,
+                Guid.Empty,
+                added.Region,
+                added.Weight,
+                NodeState.Active,
+                Http: null
+            )),
         ];
     }
 
     /// <summary>Keeps a plan, and lets old ones go.</summary>
-    public static IEnumerable<MetaChange> Keep(MetaSnapshot snapshot, PlanRow plan) => snapshot.Plans
-        .OrderByDescending(kept => kept.MadeAt)
-        .Where((kept, index) => index >= MaxKept - 1 || plan.MadeAt - kept.MadeAt > KeptFor)
-        .Select(kept => MetaChange.Delete(MetaRows.PlanKey(kept.Id)))
-        .Append(MetaChange.Put(MetaRows.PlanKey(plan.Id), plan));
+    public static IEnumerable<MetaChange> Keep(MetaSnapshot snapshot, PlanRow plan) =>
+        snapshot
+            .Plans.OrderByDescending(kept => kept.MadeAt)
+            .Where((kept, index) => index >= MaxKept - 1 || plan.MadeAt - kept.MadeAt > KeptFor)
+            .Select(kept => MetaChange.Delete(MetaRows.PlanKey(kept.Id)))
+            .Append(MetaChange.Put(MetaRows.PlanKey(plan.Id), plan));
 }

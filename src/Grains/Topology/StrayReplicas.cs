@@ -8,8 +8,9 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Finds replicas on this node that no row of the meta range names: a move that was cancelled, or whose leader died, leaves them. The node does not know whether a leader is about to
-/// give them a vote, so it deletes nothing. It lists them as left behind, and whoever decides about the range has them deleted (<see cref="MoveRow.Leaving"/>).
+/// Finds replicas on this node that no row of the meta range names: a move that was cancelled, or whose leader died,
+/// leaves them. The node does not know whether a leader is about to give them a vote, so it deletes nothing. It lists
+/// them as left behind, and whoever decides about the range has them deleted (<see cref="MoveRow.Leaving"/>).
 /// </summary>
 internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaCache meta, TimeProvider time)
 {
@@ -40,21 +41,38 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
         var due = strays.Where(stray => time.GetElapsedTime(_seen[stray.Replica.Id]) >= patience).ToList();
         if (due.Count == 0)
             return;
-        await meta.TryChangeAsync(snapshot, snapshot.Catalog, due.Select(stray => MetaChange.Put(MetaRows.MoveKey(stray.Range.Id), Leave(snapshot, stray))), cancellationToken);
+        await meta.TryChangeAsync(
+            snapshot,
+            snapshot.Catalog,
+            due.Select(stray => MetaChange.Put(MetaRows.MoveKey(stray.Range.Id), Leave(snapshot, stray))),
+            cancellationToken
+        );
     }
 
     private List<(RangeDescriptor Range, ReplicaDescriptor Replica)> Find(MetaSnapshot snapshot) =>
-    [
-        .. storage.Replicas
-            .Where(entry => entry.Value.IsOpened)
-            .Select(entry => (Range: snapshot.FindRange(new RangeId(entry.Key))!, Replica: new ReplicaDescriptor(node.Name, entry.Value.Id)))
-            .Where(stray => stray.Range is not null && MetaRangeFile.IsFormed(stray.Range) && !stray.Range.AllReplicas.Contains(stray.Replica)
-                && snapshot.FindMove(stray.Range.Id) is var move && !(move?.Incoming ?? []).Contains(stray.Replica) && !(move?.Leaving ?? []).Contains(stray.Replica)),
-    ];
+        [
+            .. storage
+                .Replicas.Where(entry => entry.Value.IsOpened)
+                .Select(entry =>
+                    (
+                        Range: snapshot.FindRange(new RangeId(entry.Key))!,
+                        Replica: new ReplicaDescriptor(node.Name, entry.Value.Id)
+                    )
+                )
+                .Where(stray =>
+                    stray.Range is not null
+                    && MetaRangeFile.IsFormed(stray.Range)
+                    && !stray.Range.AllReplicas.Contains(stray.Replica)
+                    && snapshot.FindMove(stray.Range.Id) is var move
+                    && !(move?.Incoming ?? []).Contains(stray.Replica)
+                    && !(move?.Leaving ?? []).Contains(stray.Replica)
+                ),
+        ];
 
     private static MoveRow Leave(MetaSnapshot snapshot, (RangeDescriptor Range, ReplicaDescriptor Replica) stray)
     {
-        var move = snapshot.FindMove(stray.Range.Id) ?? new MoveRow(stray.Range.Id, Operation: "", [.. stray.Range.Nodes]) { IsReached = true };
+        var move = snapshot.FindMove(stray.Range.Id)
+            ?? new MoveRow(stray.Range.Id, Operation: "", [.. stray.Range.Nodes]) { IsReached = true };
         return move with { Leaving = [.. move.Leaving ?? [], stray.Replica] };
     }
 }

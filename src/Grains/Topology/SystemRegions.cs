@@ -4,16 +4,27 @@ using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Topology;
 
-/// <summary>The regions that the database gives its own keyspaces as regions come and go. Their homes stay. Pure.</summary>
+/// <summary>
+/// The regions that the database gives its own keyspaces as regions come and go. Their homes stay. Pure.
+/// </summary>
 internal static class SystemRegions
 {
-    /// <summary>The meta range survives any region if there are three, witnesses included. Otherwise all its voters are at home.</summary>
+    /// <summary>
+    /// The meta range survives any region if there are three, witnesses included. Otherwise all its voters are at home.
+    /// </summary>
     /// <returns>The same instance if nothing changes.</returns>
     public static KeyspaceDescriptor OfMeta(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
         var keyspace = map.Keyspace;
-        var survive = rings.DataRegions.Count + rings.WitnessRegions.Count >= RegionPlacement.RegionsToSurvive ? Survival.Region : Survival.Node;
-        if (survive == (keyspace.Regions?.Survive ?? Survival.Node) || !snapshot.AllNodesKnow(NodeRow.KnowsRegions) || RegionsOf(snapshot, map) is not { } regions)
+        var survive =
+            rings.DataRegions.Count + rings.WitnessRegions.Count >= RegionPlacement.RegionsToSurvive
+                ? Survival.Region
+                : Survival.Node;
+        if (
+            survive == (keyspace.Regions?.Survive ?? Survival.Node)
+            || !snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+            || RegionsOf(snapshot, map) is not { } regions
+        )
             return keyspace;
         return keyspace with
         {
@@ -26,13 +37,23 @@ internal static class SystemRegions
     /// <summary>The system keyspaces whose regions should change, as they should be.</summary>
     /// <param name="snapshot">What is.</param>
     /// <param name="rings">Its rings.</param>
-    /// <param name="areLinked">Whether the regions are Orleans clusters of their own. Only then can one go on alone, for which it needs readers.</param>
+    /// <param name="areLinked">
+    /// Whether the regions are Orleans clusters of their own. Only then can one go on alone, for which it needs
+    /// readers.
+    /// </param>
     public static IEnumerable<KeyspaceDescriptor> FindChanges(MetaSnapshot snapshot, RegionRings rings, bool areLinked)
     {
-        foreach (var row in snapshot.KeyspaceRows.Where(row => row is { State: KeyspaceState.Active, Keyspace: { IsSystem: true, Family: KeyspaceFamily.Strong } }))
+        foreach (
+            var row in snapshot.KeyspaceRows.Where(row =>
+                row is { State: KeyspaceState.Active, Keyspace: { IsSystem: true, Family: KeyspaceFamily.Strong } }
+            )
+        )
         {
             var map = snapshot.FindKeyspace(row.Keyspace.Name)!;
-            var wanted = map.Keyspace.Name == SystemKeyspaces.Meta ? OfMeta(snapshot, map, rings) : areLinked ? WithReaders(snapshot, map, rings) : map.Keyspace;
+            var wanted =
+                map.Keyspace.Name == SystemKeyspaces.Meta ? OfMeta(snapshot, map, rings)
+                : areLinked ? WithReaders(snapshot, map, rings)
+                : map.Keyspace;
             if (!ReferenceEquals(wanted, map.Keyspace))
                 yield return wanted;
         }
@@ -40,13 +61,20 @@ internal static class SystemRegions
 
     /// <summary>The regions of a strong keyspace. If it names none, it is at home where it is.</summary>
     public static KeyspaceRegions? RegionsOf(MetaSnapshot snapshot, KeyspaceMap map) =>
-        map.Keyspace.Regions ?? (RegionRules.RegionOf(snapshot, map) is { } region ? new KeyspaceRegions { Home = region } : null);
+        map.Keyspace.Regions
+        ?? (RegionRules.RegionOf(snapshot, map) is { } region ? new KeyspaceRegions { Home = region } : null);
 
     private static KeyspaceDescriptor WithReaders(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
         if (RegionsOf(snapshot, map) is not { IsPinned: false } regions || !snapshot.AllNodesKnow(NodeRow.KnowsRegions))
             return map.Keyspace;
         var wanted = regions with { Readers = [.. rings.DataRegions.Where(region => region != regions.Home)] };
-        return RegionRules.Same(wanted, regions) ? map.Keyspace : map.Keyspace with { Regions = wanted, Generation = map.Keyspace.Generation + 1 };
+        return RegionRules.Same(wanted, regions)
+            ? map.Keyspace
+            : map.Keyspace with
+            {
+                Regions = wanted,
+                Generation = map.Keyspace.Generation + 1,
+            };
     }
 }

@@ -6,14 +6,32 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>Calls the grains of interactive transactions, and finds out when no node that answers is the coordinator of a transaction.</summary>
+/// <summary>
+/// Calls the grains of interactive transactions, and finds out when no node that answers is the coordinator of a
+/// transaction.
+/// </summary>
 internal sealed class CoordinatorRoutes(
-    OpenTransactions open, TransactionRegions regions, GrainSearch search, SilentNodes silent, MetaCache meta, IGrainFactory grains, TimeProvider time)
+    OpenTransactions open,
+    TransactionRegions regions,
+    GrainSearch search,
+    SilentNodes silent,
+    MetaCache meta,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
-    /// <summary>Sends a call once. Orleans cannot take back a call that waits for the directory, so one without effect finds the way first.</summary>
+    /// <summary>
+    /// Sends a call once. Orleans cannot take back a call that waits for the directory, so one without effect finds the
+    /// way first.
+    /// </summary>
     /// <exception cref="CoordinatorSilentException">The transaction is on a silent node, or nowhere.</exception>
     /// <exception cref="TimeoutException">The time is up.</exception>
-    public async Task<T> CallAsync<T>(TransactionId transaction, Func<ITransactionGrain, Task<T>> ask, TimeBudget budget, CancellationToken cancellationToken)
+    public async Task<T> CallAsync<T>(
+        TransactionId transaction,
+        Func<ITransactionGrain, Task<T>> ask,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var grain = grains.GetGrain<ITransactionGrain>(transaction.ToString());
         var id = grain.GetGrainId();
@@ -28,7 +46,11 @@ internal sealed class CoordinatorRoutes(
             throw new CoordinatorSilentException(transaction);
 
         // A killed node refuses at once.
-        if (call.Exception?.InnerException is OrleansException && silent.IsAnySuspected && !await FindAsync().WaitAsync(budget.Left, time, cancellationToken))
+        if (
+            call.Exception?.InnerException is OrleansException
+            && silent.IsAnySuspected
+            && !await FindAsync().WaitAsync(budget.Left, time, cancellationToken)
+        )
             throw new CoordinatorSilentException(transaction);
 
         return await call;
@@ -38,10 +60,15 @@ internal sealed class CoordinatorRoutes(
         Task<bool> FindAsync() => search.FindAsync(id, Coordinates(transaction));
     }
 
-    /// <summary>Whether no node that answers will decide a transaction: its coordinator is silent, or gone. False for one of another region.</summary>
-    public async Task<bool> IsOrphanAsync(TransactionId transaction) => MaySearchFor(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
+    /// <summary>
+    /// Whether no node that answers will decide a transaction: its coordinator is silent, or gone. False for one of
+    /// another region.
+    /// </summary>
+    public async Task<bool> IsOrphanAsync(TransactionId transaction) =>
+        MaySearchFor(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
 
-    private bool MaySearchFor(TransactionId transaction) => meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorNear(transaction);
+    private bool MaySearchFor(TransactionId transaction) =>
+        meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorNear(transaction);
 
     private Func<string, INodeGrain, Task<bool>> Coordinates(TransactionId transaction) =>
         (name, node) => silent.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));

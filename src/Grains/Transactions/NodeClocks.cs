@@ -6,9 +6,16 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// The clocks of the other nodes. All who ask while a round is under way share the next one: that reads every clock after they asked, and a node has one round at a time on its way.
+/// The clocks of the other nodes. All who ask while a round is under way share the next one: that reads every clock
+/// after they asked, and a node has one round at a time on its way.
 /// </summary>
-internal sealed class NodeClocks(NodeOptions node, LiveNodes live, FarNodes far, IGrainFactory grains, TimeProvider time)
+internal sealed class NodeClocks(
+    NodeOptions node,
+    LiveNodes live,
+    FarNodes far,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
     /// <summary>Whoever asks has another way after the largest offset between clocks.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
@@ -17,7 +24,9 @@ internal sealed class NodeClocks(NodeOptions node, LiveNodes live, FarNodes far,
     private Task<Timestamp?> _running = Task.FromResult<Timestamp?>(null);
     private Task<Timestamp?>? _next;
 
-    /// <summary>The highest timestamp that another node knows, zero when there is no other; null when one did not answer.</summary>
+    /// <summary>
+    /// The highest timestamp that another node knows, zero when there is no other; null when one did not answer.
+    /// </summary>
     public Task<Timestamp?> ReadAsync()
     {
         lock (_gate)
@@ -41,8 +50,12 @@ internal sealed class NodeClocks(NodeOptions node, LiveNodes live, FarNodes far,
         // Off the caller's scheduler: the round is shared, and must not wait for one grain's turns.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
-        // Silent nodes of other regions may only be cut off, and go on committing. One alone is no majority of three replicas.
-        if (live.UnreachableRegions.Count > 0 || far.All.Count(other => other.Value.Silo is null && live.IsFar(other.Key)) > 1)
+        // Silent nodes of other regions may only be cut off, and go on committing. One alone is no majority of three
+        // replicas.
+        if (
+            live.UnreachableRegions.Count > 0
+            || far.All.Count(other => other.Value.Silo is null && live.IsFar(other.Key)) > 1
+        )
             return null;
         var others = live.Names().Where(name => name != node.Name).Select(AskAsync).ToList();
         var clocks = await Task.WhenAll(others);

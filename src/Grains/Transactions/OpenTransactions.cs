@@ -4,7 +4,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>Counts the interactive transactions that are open on this node, and knows those whose grains are here.</summary>
+/// <summary>
+/// Counts the interactive transactions that are open on this node, and knows those whose grains are here.
+/// </summary>
 internal sealed class OpenTransactions
 {
     private readonly ConcurrentDictionary<TransactionId, bool> _here = new();
@@ -25,7 +27,10 @@ internal sealed class OpenTransactions
         }
 
         Leave();
-        return Failure.NotApplied(ErrorCode.Overloaded, $"{TransactionLimits.MaxOpenPerNode} transactions are open on this node, which is the limit") with
+        return Failure.NotApplied(
+            ErrorCode.Overloaded,
+            $"{TransactionLimits.MaxOpenPerNode} transactions are open on this node, which is the limit"
+        ) with
         {
             RetryAfter = TimeSpan.FromSeconds(1),
         };

@@ -5,12 +5,18 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces too.</summary>
+/// <summary>
+/// Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces
+/// too.
+/// </summary>
 internal class SystemTransactions(CoordinatorContext context, MetaCache meta, RangeCalls calls, TimeProvider time)
 {
     private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, meta, calls, time);
 
     /// <inheritdoc cref="ITransactionStore.TransactAsync"/>
-    public virtual ValueTask<TransactResult> TransactAsync(TransactRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        _runs.RunAsync(request, timeout, cancellationToken);
+    public virtual ValueTask<TransactResult> TransactAsync(
+        TransactRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => _runs.RunAsync(request, timeout, cancellationToken);
 }

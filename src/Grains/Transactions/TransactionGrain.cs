@@ -9,14 +9,17 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// Holds one coordinator while its transaction is open, and its answer for a while after: who asks again gets the same. Reads of one transaction run at once and its commit does
-/// not wait for them, so it is reentrant; the machine inside is made for that.
+/// Holds one coordinator while its transaction is open, and its answer for a while after: who asks again gets the same.
+/// Reads of one transaction run at once and its commit does not wait for them, so it is reentrant; the machine inside
+/// is made for that.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Transaction)]
 [Reentrant]
 [Immovable]
-internal sealed class TransactionGrain(CoordinatorContext context, OpenTransactions open, TimeProvider time) : Grain, ITransactionGrain
+internal sealed class TransactionGrain(CoordinatorContext context, OpenTransactions open, TimeProvider time)
+    : Grain,
+        ITransactionGrain
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(5);
 
@@ -42,7 +45,9 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
 
         // Region and owner leave an id only 16 random bits, so two nodes can draw the same one in one millisecond.
         if (_transaction is not null)
-            return Task.FromResult(TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken));
+            return Task.FromResult(
+                TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken)
+            );
         if (open.TryEnter(id) is { } full)
         {
             DeactivateOnIdle();
@@ -51,25 +56,34 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
 
         _isOpen = true;
         _transaction = new TransactionCoordinator(context, id, options);
-        this.RegisterGrainTimer(static (self, _) => self.LookAfterAsync(), this, new GrainTimerCreationOptions(Round, Round) { Interleave = true });
+        this.RegisterGrainTimer(
+            static (self, _) => self.LookAfterAsync(),
+            this,
+            new GrainTimerCreationOptions(Round, Round) { Interleave = true }
+        );
         return Task.FromResult(BegunNow(_transaction));
     }
 
     public Task<TransactionView?> FindAsync() => Task.FromResult(Find()?.View);
 
-    public async Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout) => Find() is { } transaction
-        ? await transaction.ReadAsync(keyspace, key, timeout, CancellationToken.None)
-        : ReadResult.Failed(Missing);
+    public async Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout) =>
+        Find() is { } transaction
+            ? await transaction.ReadAsync(keyspace, key, timeout, CancellationToken.None)
+            : ReadResult.Failed(Missing);
 
-    public async Task<ScanResult> ScanAsync(string keyspace, ScanQuery query, TimeSpan timeout) => Find() is { } transaction
-        ? await transaction.ScanAsync(keyspace, query, timeout, CancellationToken.None)
-        : ScanResult.Failed(Missing);
+    public async Task<ScanResult> ScanAsync(string keyspace, ScanQuery query, TimeSpan timeout) =>
+        Find() is { } transaction
+            ? await transaction.ScanAsync(keyspace, query, timeout, CancellationToken.None)
+            : ScanResult.Failed(Missing);
 
-    public async Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout) => Find() is { } transaction
-        ? await transaction.WriteAsync(keyspace, write, timeout, CancellationToken.None)
-        : Missing;
+    public async Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout) =>
+        Find() is { } transaction
+            ? await transaction.WriteAsync(keyspace, write, timeout, CancellationToken.None)
+            : Missing;
 
-    /// <remarks>Off this activation's scheduler: what is decided here goes on to its end whatever becomes of the activation.</remarks>
+    /// <remarks>
+    /// Off this activation's scheduler: what is decided here goes on to its end whatever becomes of the activation.
+    /// </remarks>
     public async Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout)
     {
         if (Find() is not { } transaction)
@@ -92,18 +106,30 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
         return failure;
     }
 
-    public Task<TransactionBegun> KeepAliveAsync() => Task.FromResult(Find() switch
-    {
-        null => TransactionBegun.Failed(Missing),
-        var transaction => transaction.KeepAlive() is { } over ? TransactionBegun.Failed(over) : BegunNow(transaction),
-    });
+    public Task<TransactionBegun> KeepAliveAsync() =>
+        Task.FromResult(
+            Find() switch
+            {
+                null => TransactionBegun.Failed(Missing),
+                var transaction => transaction.KeepAlive() is { } over
+                    ? TransactionBegun.Failed(over)
+                    : BegunNow(transaction),
+            }
+        );
 
     private static TransactionBegun BegunNow(TransactionCoordinator transaction) =>
-        new() { Id = transaction.Id, ReadTimestamp = transaction.ReadTimestamp, ExpiresAt = transaction.ExpiresAt };
+        new()
+        {
+            Id = transaction.Id,
+            ReadTimestamp = transaction.ReadTimestamp,
+            ExpiresAt = transaction.ExpiresAt,
+        };
 
-    private static Failure Taken => Failure.NotApplied(ErrorCode.TransactionConflict, "another transaction has drawn the same id; begin again");
+    private static Failure Taken =>
+        Failure.NotApplied(ErrorCode.TransactionConflict, "another transaction has drawn the same id; begin again");
 
-    private Failure Missing => Failure.NotApplied(ErrorCode.TransactionNotFound, $"there is no transaction {this.GetPrimaryKeyString()} here");
+    private Failure Missing =>
+        Failure.NotApplied(ErrorCode.TransactionNotFound, $"there is no transaction {this.GetPrimaryKeyString()} here");
 
     /// <summary>An activation that did not begin the transaction knows nothing of it, and goes.</summary>
     private TransactionCoordinator? Find()

@@ -9,10 +9,16 @@ internal static class TransactionInstruments
 {
     /// <summary>From the commit, or the one request, to its answer.</summary>
     public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
-        "graindb.txn.duration", "s", "Time from the request to commit to its answer.");
+        "graindb.txn.duration",
+        "s",
+        "Time from the request to commit to its answer."
+    );
 
     public static readonly Counter<long> Conflicts = ProcessMeter.Meter.CreateCounter<long>(
-        "graindb.txn.conflicts", "{transaction}", "Transactions that were answered with a conflict, by what they met.");
+        "graindb.txn.conflicts",
+        "{transaction}",
+        "Transactions that were answered with a conflict, by what they met."
+    );
 
     /// <param name="elapsed">How long it took.</param>
     /// <param name="failure">Why it did not commit; null when it did.</param>
@@ -30,14 +36,15 @@ internal static class TransactionInstruments
             Conflicts.Add(1, new KeyValuePair<string, object?>("reason", NameOf(failure.Conflict)));
     }
 
-    private static string NameOf(ConflictReason reason) => reason switch
-    {
-        ConflictReason.Changed => "changed",
-        ConflictReason.Undecided => "undecided",
-        ConflictReason.Condition => "condition",
-        ConflictReason.Snapshot => "snapshot",
-        ConflictReason.Aborted => "aborted",
-        ConflictReason.Split => "split",
-        _ => "other",
-    };
+    private static string NameOf(ConflictReason reason) =>
+        reason switch
+        {
+            ConflictReason.Changed => "changed",
+            ConflictReason.Undecided => "undecided",
+            ConflictReason.Condition => "condition",
+            ConflictReason.Snapshot => "snapshot",
+            ConflictReason.Aborted => "aborted",
+            ConflictReason.Split => "split",
+            _ => "other",
+        };
 }

@@ -40,8 +40,10 @@ internal static class TransactionParts
             WithOrigin = provider.GetRequiredService<TransactionRegions>().WithOrigin,
             AreClocksFar = () => provider.GetRequiredService<LiveNodes>().HasFarNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
-            PreparesExpiry = () => provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.PreparesExpiry) ?? false,
-            Random = static () => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+            PreparesExpiry = () =>
+                provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.PreparesExpiry) ?? false,
+            Random = static () =>
+                BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });
         services.AddSingleton<RunningCommits>();
         services.AddSingleton<OpenTransactions>();
@@ -51,7 +53,9 @@ internal static class TransactionParts
         services.AddSingleton<TransactionSearch>();
         services.AddSingleton<ITransactionStore, TransactionStore>();
         services.AddPart<TransactionRecoveries>();
-        services.AddSingleton(provider => new RecoveryReports(range => provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf(range)));
+        services.AddSingleton(provider => new RecoveryReports(range =>
+            provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf(range)
+        ));
         services.AddSingleton<ITransactionRecovery>(provider => provider.GetRequiredService<RecoveryReports>());
     }
 }

@@ -8,59 +8,107 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>The ranges as this node reaches them: routes by its view of the meta range, and tries again as every request does (<see cref="RangeCalls"/>).</summary>
-internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence) : ITransactionRanges
+/// <summary>
+/// The ranges as this node reaches them: routes by its view of the meta range, and tries again as every request does
+/// (<see cref="RangeCalls"/>).
+/// </summary>
+internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence)
+    : ITransactionRanges
 {
-    public async ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(string keyspace, TimeSpan timeout, CancellationToken cancellationToken) =>
-        await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
+    public async ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(
+        string keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
 
-    public ValueTask<ReadResult> ReadAsync(string keyspace, RangeRead request, TimeSpan timeout, CancellationToken cancellationToken) => RunAsync(
-        snapshot => snapshot.FindActive(keyspace)?.Find(request.Key.Span),
-        range => calls.Leader(range.Id).ReadAsync(request with { Generation = range.Generation }),
-        isWrite: false,
-        timeout,
-        cancellationToken,
-        request.Reader?.Transaction ?? default);
+    public ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        RangeRead request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            snapshot => snapshot.FindActive(keyspace)?.Find(request.Key.Span),
+            range => calls.Leader(range.Id).ReadAsync(request with { Generation = range.Generation }),
+            isWrite: false,
+            timeout,
+            cancellationToken,
+            request.Reader?.Transaction ?? default
+        );
 
-    public ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken) => RunAsync(
-        snapshot => snapshot.FindActive(keyspace)?.Find(key.Span),
-        range => calls.Leader(range.Id).HistoryAsync(new RangeHistory(key, range.Generation)),
-        isWrite: false,
-        timeout,
-        cancellationToken);
+    public ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            snapshot => snapshot.FindActive(keyspace)?.Find(key.Span),
+            range => calls.Leader(range.Id).HistoryAsync(new RangeHistory(key, range.Generation)),
+            isWrite: false,
+            timeout,
+            cancellationToken
+        );
 
-    public ValueTask<ScanResult> ScanAsync(string keyspace, RangeScan request, TimeSpan timeout, CancellationToken cancellationToken) => RunAsync(
-        snapshot => snapshot.FindActive(keyspace) is { } map ? map.Ranges[request.Reverse ? map.LastIndexBelow(request.End) : map.IndexOf(request.Start)] : null,
-        range => ScanAsync(range, request),
-        isWrite: false,
-        timeout,
-        cancellationToken,
-        request.Reader?.Transaction ?? default);
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        RangeScan request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            snapshot =>
+                snapshot.FindActive(keyspace) is { } map
+                    ? map.Ranges[request.Reverse ? map.LastIndexBelow(request.End) : map.IndexOf(request.Start)]
+                    : null,
+            range => ScanAsync(range, request),
+            isWrite: false,
+            timeout,
+            cancellationToken,
+            request.Reader?.Transaction ?? default
+        );
 
-    public async ValueTask<Failure?> RefreshAsync(RangeId range, RangeRefresh request, TimeSpan timeout, CancellationToken cancellationToken) => await RunAsync(
-        snapshot => snapshot.FindRange(range),
-        found => calls.Leader(range).RefreshAsync(request with { Generation = found.Generation }),
-        isWrite: false,
-        timeout,
-        cancellationToken);
+    public async ValueTask<Failure?> RefreshAsync(
+        RangeId range,
+        RangeRefresh request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        await RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found => calls.Leader(range).RefreshAsync(request with { Generation = found.Generation }),
+            isWrite: false,
+            timeout,
+            cancellationToken
+        );
 
-    public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) => RunAsync(
-        snapshot => snapshot.FindRange(range),
-        found => calls.Leader(range).CommitAsync(request with { Work = request.Work with { Generation = found.Generation } }),
-        isWrite: true,
-        timeout,
-        CancellationToken.None,
-        request.Work.Transaction,
-        isShared: request.Others.Length > 0);
+    public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
+        RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found =>
+                calls
+                    .Leader(range)
+                    .CommitAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+            isWrite: true,
+            timeout,
+            CancellationToken.None,
+            request.Work.Transaction,
+            isShared: request.Others.Length > 0
+        );
 
-    public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) => RunAsync(
-        snapshot => snapshot.FindRange(range),
-        found => calls.Leader(range).PrepareAsync(request with { Work = request.Work with { Generation = found.Generation } }),
-        isWrite: true,
-        timeout,
-        CancellationToken.None,
-        request.Work.Transaction,
-        isShared: true);
+    public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
+        RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found =>
+                calls
+                    .Leader(range)
+                    .PrepareAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+            isWrite: true,
+            timeout,
+            CancellationToken.None,
+            request.Work.Transaction,
+            isShared: true
+        );
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
     {
@@ -70,11 +118,16 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
             isWrite: true,
             timeout,
             CancellationToken.None,
-            isShared: true);
-        return decision.Failure is not null && request.IsPrepared && IsGone(range) ? new RangeDecision { Outcome = Timestamp.Zero } : decision;
+            isShared: true
+        );
+        return decision.Failure is not null && request.IsPrepared && IsGone(range)
+            ? new RangeDecision { Outcome = Timestamp.Zero }
+            : decision;
     }
 
-    /// <summary>Sends decisions to a range. One that is gone for good, with its keyspace, has nothing left to decide.</summary>
+    /// <summary>
+    /// Sends decisions to a range. One that is gone for good, with its keyspace, has nothing left to decide.
+    /// </summary>
     public async ValueTask<Failure?> ResolveAsync(RangeId range, Resolution[] resolutions, TimeSpan timeout)
     {
         var failure = await RunAsync(
@@ -83,12 +136,16 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
             isWrite: true,
             timeout,
             CancellationToken.None,
-            isShared: true);
+            isShared: true
+        );
         return failure is not null && IsGone(range) ? null : failure;
     }
 
-    /// <summary>Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.</summary>
-    private bool IsGone(RangeId range) => meta.Current is { } snapshot && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindHeir(range) is null;
+    /// <summary>
+    /// Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.
+    /// </summary>
+    private bool IsGone(RangeId range) =>
+        meta.Current is { } snapshot && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindHeir(range) is null;
 
     private async ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request)
     {
@@ -109,18 +166,23 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
         TimeSpan timeout,
         CancellationToken cancellationToken,
         TransactionId transaction = default,
-        bool isShared = false)
-        where T : IFailable<T>? => timeout <= TimeSpan.Zero
-        ? new(T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left")))
-        : calls.RunAsync(
-            snapshot => fence.WhyOutdated(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
-                : route(snapshot) is not { } range ? new(T.Failed(NoRange))
-                : isShared && fence.WhyNotShare(snapshot, range) is { } unsure ? new(T.Failed(unsure))
-                : ask(range),
-            isWrite,
-            waitsForLeader: true,
-            timeout,
-            cancellationToken);
+        bool isShared = false
+    )
+        where T : IFailable<T>? =>
+        timeout <= TimeSpan.Zero
+            ? new(T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left")))
+            : calls.RunAsync(
+                snapshot =>
+                    fence.WhyOutdated(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
+                    : route(snapshot) is not { } range ? new(T.Failed(NoRange))
+                    : isShared && fence.WhyNotShare(snapshot, range) is { } unsure ? new(T.Failed(unsure))
+                    : ask(range),
+                isWrite,
+                waitsForLeader: true,
+                timeout,
+                cancellationToken
+            );
 
-    private static Failure NoRange => Failure.NotApplied(ErrorCode.RangeMoved, "this node does not see the range any more");
+    private static Failure NoRange =>
+        Failure.NotApplied(ErrorCode.RangeMoved, "this node does not see the range any more");
 }

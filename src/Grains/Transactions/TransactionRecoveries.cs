@@ -7,10 +7,19 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be carried out wait for their participants beside that.</summary>
+/// <summary>
+/// Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be carried out
+/// wait for their participants beside that.
+/// </summary>
 internal sealed class TransactionRecoveries(
-    RecoveryReports reports, ITransactionRanges ranges, IResolutions resolutions, TransactionRegions regions, CoordinatorRoutes coordinators, HybridLogicalClock clock,
-    ILogger<TransactionRecoveries> logger) : BackgroundLoop
+    RecoveryReports reports,
+    ITransactionRanges ranges,
+    IResolutions resolutions,
+    TransactionRegions regions,
+    CoordinatorRoutes coordinators,
+    HybridLogicalClock clock,
+    ILogger<TransactionRecoveries> logger
+) : BackgroundLoop
 {
     private const int MaxAtOnce = 16;
 
@@ -20,7 +29,8 @@ internal sealed class TransactionRecoveries(
 
     protected override ILogger Logger => logger;
 
-    protected override Task RunAsync(CancellationToken stopping) => Task.WhenAll(Enumerable.Range(0, MaxAtOnce).Select(_ => WorkAsync(stopping)));
+    protected override Task RunAsync(CancellationToken stopping) =>
+        Task.WhenAll(Enumerable.Range(0, MaxAtOnce).Select(_ => WorkAsync(stopping)));
 
     private async Task WorkAsync(CancellationToken stopping)
     {
@@ -36,7 +46,8 @@ internal sealed class TransactionRecoveries(
             {
                 await RecoverAsync(report).WaitAsync(stopping);
             }
-            catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+            catch (Exception exception)
+                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
                 TransactionsLog.NotRecovered(logger, exception, report.Transaction);
             }
@@ -51,17 +62,42 @@ internal sealed class TransactionRecoveries(
     {
         // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
         var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
-        var decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, prepared, Patience);
+        var decision = await _recovery.RecoverAsync(
+            report.Transaction,
+            report.Participants,
+            report.Deadline,
+            prepared,
+            Patience
+        );
         if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
-            decision = await _recovery.RecoverAsync(report.Transaction, report.Participants, report.Deadline, Timestamp.Zero, Patience);
+            decision = await _recovery.RecoverAsync(
+                report.Transaction,
+                report.Participants,
+                report.Deadline,
+                Timestamp.Zero,
+                Patience
+            );
         if (decision is { } found)
-            TransactionsLog.Recovered(logger, report.Transaction, found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}");
+            TransactionsLog.Recovered(
+                logger,
+                report.Transaction,
+                found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}"
+            );
     }
 
-    /// <summary>Ends with the confirmations, which may take as long as a participant is away; the queue of resolutions bounds how many wait. Never fails.</summary>
+    /// <summary>
+    /// Ends with the confirmations, which may take as long as a participant is away; the queue of resolutions bounds
+    /// how many wait. Never fails.
+    /// </summary>
     private async Task FinishAsync(RecoveryReports.Report report)
     {
-        if (await _recovery.FinishAsync(new Resolution(report.Transaction, report.Commit), report.Participants[1..], report.Participants[0]))
+        if (
+            await _recovery.FinishAsync(
+                new Resolution(report.Transaction, report.Commit),
+                report.Participants[1..],
+                report.Participants[0]
+            )
+        )
             TransactionsLog.Finished(logger, report.Transaction, report.Commit);
         reports.Done(report);
     }

@@ -8,7 +8,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>In which regions transactions and their ranges are, and whether this node reaches them. A transaction's grain lives in the region that its id names.</summary>
+/// <summary>
+/// In which regions transactions and their ranges are, and whether this node reaches them. A transaction's grain lives
+/// in the region that its id names.
+/// </summary>
 internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveNodes live) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Transaction);
@@ -16,30 +19,45 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
     public bool IsAnyUnreachable => live.UnreachableRegions.Count > 0;
 
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
-    public string? UnreachableRegionOf(RangeId range) => IsAnyUnreachable && meta.Current?.FindHeir(range) is { } found ? live.FindCutOff(found) : null;
+    public string? UnreachableRegionOf(RangeId range) =>
+        IsAnyUnreachable && meta.Current?.FindHeir(range) is { } found ? live.FindCutOff(found) : null;
 
     public string? NodeFor(GrainId grain) =>
-        live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region ? live.EntranceTo(region, grain) : null;
+        live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region
+            ? live.EntranceTo(region, grain)
+            : null;
 
     /// <summary>Whether a transaction began in this Orleans cluster.</summary>
     public bool IsCoordinatorNear(TransactionId id) => !live.HasFarNodes || OriginOf(id) == node.Region;
 
     /// <summary>Whether no node answers of the region that began a transaction.</summary>
-    public bool IsCoordinatorCutOff(TransactionId id) => live.UnreachableRegions is { Count: > 0 } unreachable && OriginOf(id) is { } region && unreachable.Contains(region);
+    public bool IsCoordinatorCutOff(TransactionId id) =>
+        live.UnreachableRegions is { Count: > 0 } unreachable
+        && OriginOf(id) is { } region
+        && unreachable.Contains(region);
 
     /// <inheritdoc cref="CoordinatorContext.WithOrigin"/>
-    public TransactionId WithOrigin(TransactionId id) => TransactionOrigin.With(id, live.HasFarNodes ? OwnPlace() : null);
+    public TransactionId WithOrigin(TransactionId id) =>
+        TransactionOrigin.With(id, live.HasFarNodes ? OwnPlace() : null);
 
     /// <summary>
-    /// The keys of all other ranges stay locked while they cannot reach the anchor. So the best anchor survives the loss of a region. The next best is in this
-    /// region: its keys are never locked, and the coordinator learns the outcome in a cut.
+    /// The keys of all other ranges stay locked while they cannot reach the anchor. So the best anchor survives the
+    /// loss of a region. The next best is in this region: its keys are never locked, and the coordinator learns the
+    /// outcome in a cut.
     /// </summary>
-    public int AnchorRank(RangeId range) => meta.Current is { Regions.Count: > 1 } snapshot && snapshot.FindRange(range) is { } found && snapshot.RuleOf(found) is { } rule
-        ? (rule.Survive == Survival.Region ? 2 : 0) + (rule.Home == node.Region ? 1 : 0)
-        : 0;
+    public int AnchorRank(RangeId range) =>
+        meta.Current is { Regions.Count: > 1 } snapshot
+        && snapshot.FindRange(range) is { } found
+        && snapshot.RuleOf(found) is { } rule
+            ? (rule.Survive == Survival.Region ? 2 : 0) + (rule.Home == node.Region ? 1 : 0)
+            : 0;
 
-    /// <summary>An id without a region was drawn before there were links, so in the first region. Null for a region that this node does not know.</summary>
-    private string? OriginOf(TransactionId id) => meta.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
+    /// <summary>
+    /// An id without a region was drawn before there were links, so in the first region. Null for a region that this
+    /// node does not know.
+    /// </summary>
+    private string? OriginOf(TransactionId id) =>
+        meta.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
 
     private byte? OwnPlace()
     {

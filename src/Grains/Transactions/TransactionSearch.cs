@@ -12,24 +12,37 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// What became of a transaction, by its id alone: its coordinator knows, while it is there; else the range that committed it, or one that was told of the decision. That nobody knows anything is
-/// an answer only when every range was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the coordinator is
-/// lost, once every range was made to take nothing of the transaction any more (docs/protocols/transactions.md, "Giving up").
+/// What became of a transaction, by its id alone: its coordinator knows, while it is there; else the range that
+/// committed it, or one that was told of the decision. That nobody knows anything is an answer only when every range
+/// was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the
+/// coordinator is lost, once every range was made to take nothing of the transaction any more
+/// (docs/protocols/transactions.md, "Giving up").
 /// </summary>
 internal sealed class TransactionSearch(
-    MetaCache meta, LiveNodes live, SilentNodes silent, CoordinatorRoutes coordinators, LeaderRoutes leaders, HybridLogicalClock clock, IGrainFactory grains, TimeProvider time)
-    : IDisposable
+    MetaCache meta,
+    LiveNodes live,
+    SilentNodes silent,
+    CoordinatorRoutes coordinators,
+    LeaderRoutes leaders,
+    HybridLogicalClock clock,
+    IGrainFactory grains,
+    TimeProvider time
+) : IDisposable
 {
     private static readonly TimeSpan CoordinatorPatience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Idle ranges that are woken to be asked. Of a database with more nobody can tell before the deadline.</summary>
+    /// <summary>
+    /// Idle ranges that are woken to be asked. Of a database with more nobody can tell before the deadline.
+    /// </summary>
     private const int MaxWakes = 1024;
 
     /// <summary>Of these at a time.</summary>
     private const int MaxWakesAtOnce = 64;
 
-    /// <summary>Transactions that this node gives up at a time: each is a record in every range. The others wait.</summary>
+    /// <summary>
+    /// Transactions that this node gives up at a time: each is a record in every range. The others wait.
+    /// </summary>
     private const int MaxFences = 16;
 
     private readonly SemaphoreSlim _fences = new(MaxFences);
@@ -44,28 +57,43 @@ internal sealed class TransactionSearch(
     }
 
     /// <summary>Whether a transaction of this id can have been, so long ago that nobody remembers.</summary>
-    public bool IsForgotten(TransactionId transaction) => clock.Now() > TransactionDeadline.RememberedUntil(transaction);
+    public bool IsForgotten(TransactionId transaction) =>
+        clock.Now() > TransactionDeadline.RememberedUntil(transaction);
 
-    public async Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<TransactionView?> FindAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         if (!MayHaveBegun(transaction))
             return await FindDecisionAsync(transaction, timeout, cancellationToken);
-        var (hasAnswered, known, _) = await AskCoordinatorAsync(transaction, timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience, cancellationToken);
+        var (hasAnswered, known, _) = await AskCoordinatorAsync(
+            transaction,
+            timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience,
+            cancellationToken
+        );
         if (known is not null && known.Status != TransactionStatus.Unknown)
             return known;
         var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
-        var isLost = hasAnswered && known is null && clock.Now() > transaction.Began.Add(TransactionLimits.PrepareTimeout);
+        var isLost =
+            hasAnswered && known is null && clock.Now() > transaction.Began.Add(TransactionLimits.PrepareTimeout);
         return isLost && found?.Status == TransactionStatus.Unknown
             ? await GiveUpAsync(transaction, budget.Left, cancellationToken)
             : found;
     }
 
     /// <summary>
-    /// What became of one whose client uses it, and whose coordinator is lost: an activation answered that it did not begin the transaction, or only a silent
-    /// node may have it. It is given up at once, whatever its age, and a coordinator that returns cannot commit it. What stands prepared is being decided, and is waited for.
+    /// What became of one whose client uses it, and whose coordinator is lost: an activation answered that it did not
+    /// begin the transaction, or only a silent node may have it. It is given up at once, whatever its age, and a
+    /// coordinator that returns cannot commit it. What stands prepared is being decided, and is waited for.
     /// </summary>
-    public async Task<TransactionView?> FindLostAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<TransactionView?> FindLostAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         while (true)
@@ -73,34 +101,51 @@ internal sealed class TransactionSearch(
             var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
             if (found?.Status == TransactionStatus.Unknown && clock.Now() <= TransactionDeadline.Of(transaction))
                 found = await GiveUpAsync(transaction, budget.Left, cancellationToken);
-            if (found?.Status != TransactionStatus.Unknown || live.UnreachableRegions.Count > 0 || !await budget.TryPauseAsync(Pause, cancellationToken))
+            if (
+                found?.Status != TransactionStatus.Unknown
+                || live.UnreachableRegions.Count > 0
+                || !await budget.TryPauseAsync(Pause, cancellationToken)
+            )
                 return found;
         }
     }
 
     /// <summary>
-    /// Whether the coordinator is lost with its node. A node that died is declared dead after some seconds; until then nobody answers for it. False as soon as it is silent: it may still return.
+    /// Whether the coordinator is lost with its node. A node that died is declared dead after some seconds; until then
+    /// nobody answers for it. False as soon as it is silent: it may still return.
     /// </summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="isCutOff">Whether the coordinator's region is unreachable, which ends the asking.</param>
     /// <param name="timeout">The time for the answer.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    public async Task<bool> IsLostAsync(TransactionId transaction, Func<TransactionId, bool> isCutOff, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<bool> IsLostAsync(
+        TransactionId transaction,
+        Func<TransactionId, bool> isCutOff,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         do
         {
-            var (hasAnswered, known, isSilent) = await AskCoordinatorAsync(transaction, budget.AtMost(CoordinatorPatience), cancellationToken);
+            var (hasAnswered, known, isSilent) = await AskCoordinatorAsync(
+                transaction,
+                budget.AtMost(CoordinatorPatience),
+                cancellationToken
+            );
             if (hasAnswered || isSilent)
                 return hasAnswered && known is null;
-        }
-        while (!isCutOff(transaction) && await budget.TryPauseAsync(Pause, cancellationToken));
+        } while (!isCutOff(transaction) && await budget.TryPauseAsync(Pause, cancellationToken));
 
         return false;
     }
 
     /// <summary>What became of it, as the ranges know.</summary>
-    public async Task<TransactionView?> FindDecisionAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<TransactionView?> FindDecisionAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var now = clock.Now();
         if (transaction.Began > now.Add(clock.MaxOffset))
@@ -108,8 +153,15 @@ internal sealed class TransactionSearch(
         var isPastDeadline = now > TransactionDeadline.Of(transaction);
         var isForgotten = IsForgotten(transaction);
 
-        // Ranges that have forgotten it cannot say that it was not theirs: waiting for all of them would take all the time there is.
-        var answer = await AskRangesAsync(transaction, fences: false, all: isPastDeadline && !isForgotten, timeout, cancellationToken);
+        // Ranges that have forgotten it cannot say that it was not theirs: waiting for all of them would take all the
+        // time there is.
+        var answer = await AskRangesAsync(
+            transaction,
+            fences: false,
+            all: isPastDeadline && !isForgotten,
+            timeout,
+            cancellationToken
+        );
         if (!answer.Commit.IsZero)
             return new TransactionView(transaction, TransactionStatus.Committed, answer.Commit, null);
         if (answer.IsAborted)
@@ -119,14 +171,24 @@ internal sealed class TransactionSearch(
         if (isForgotten)
             return null;
         return answer.HasAskedAll
-            ? new TransactionView(transaction, TransactionStatus.Aborted, Timestamp.Zero, "its deadline is over and it was never committed")
+            ? new TransactionView(
+                transaction,
+                TransactionStatus.Aborted,
+                Timestamp.Zero,
+                "its deadline is over and it was never committed"
+            )
             : Unknown(transaction, "not every range could be asked now");
     }
 
     /// <summary>
-    /// Has every range tell, or take nothing of it any more. The anchor is among them, so what is decided is told, and what is not decided never will be.
+    /// Has every range tell, or take nothing of it any more. The anchor is among them, so what is decided is told, and
+    /// what is not decided never will be.
     /// </summary>
-    private async Task<TransactionView> GiveUpAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<TransactionView> GiveUpAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         if (timeout <= TimeSpan.Zero || !await _fences.WaitAsync(timeout, cancellationToken))
@@ -141,7 +203,12 @@ internal sealed class TransactionSearch(
             if (answer.IsPrepared)
                 return Unknown(transaction, "its coordinator is lost; it is being decided");
             return answer.HasAskedAll
-                ? new TransactionView(transaction, TransactionStatus.Aborted, Timestamp.Zero, "its coordinator was lost before the commit")
+                ? new TransactionView(
+                    transaction,
+                    TransactionStatus.Aborted,
+                    Timestamp.Zero,
+                    "its coordinator was lost before the commit"
+                )
                 : Unknown(transaction, "its coordinator is lost, and not every range could be asked now");
         }
         finally
@@ -152,28 +219,56 @@ internal sealed class TransactionSearch(
 
     private const string Aborted = "it was aborted: a conflict, or its coordinator was lost before the commit";
 
-    private static TransactionView Unknown(TransactionId transaction, string why) => new(transaction, TransactionStatus.Unknown, Timestamp.Zero, why);
+    private static TransactionView Unknown(TransactionId transaction, string why) =>
+        new(transaction, TransactionStatus.Unknown, Timestamp.Zero, why);
 
-    /// <returns>Whether an activation answered; what it said, which is nothing if it did not begin the transaction; and whether only a silent node may have it.</returns>
-    private async Task<(bool HasAnswered, TransactionView? View, bool IsSilent)> AskCoordinatorAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <returns>
+    /// Whether an activation answered; what it said, which is nothing if it did not begin the transaction; and whether
+    /// only a silent node may have it.
+    /// </returns>
+    private async Task<(bool HasAnswered, TransactionView? View, bool IsSilent)> AskCoordinatorAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
-            return (true, await coordinators.CallAsync(transaction, grain => grain.FindAsync(), new TimeBudget(time, timeout), cancellationToken), false);
+            return (
+                true,
+                await coordinators.CallAsync(
+                    transaction,
+                    grain => grain.FindAsync(),
+                    new TimeBudget(time, timeout),
+                    cancellationToken
+                ),
+                false
+            );
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            return (false, null, exception is CoordinatorSilentException); // its node is gone, or busy: others know what is decided
+            // Its node is gone, or busy: others know what is decided.
+            return (false, null, exception is CoordinatorSilentException);
         }
     }
 
-    /// <summary>Asks the ranges that are led; when every one has to be asked, also those that are not, which have to be woken first.</summary>
-    private async Task<RangeAnswers> AskRangesAsync(TransactionId transaction, bool fences, bool all, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>
+    /// Asks the ranges that are led; when every one has to be asked, also those that are not, which have to be woken
+    /// first.
+    /// </summary>
+    private async Task<RangeAnswers> AskRangesAsync(
+        TransactionId transaction,
+        bool fences,
+        bool all,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         var isPrepared = false;
 
-        // When all ranges are asked, the view must be new: a keyspace may be younger than it, and a node that has just started has none.
+        // When all ranges are asked, the view must be new: a keyspace may be younger than it, and a node that has just
+        // started has none.
         var snapshot = !all || await meta.TryRefreshAsync(timeout / 2, cancellationToken) ? meta.Current : null;
         var missing = RangesOf(snapshot);
         var asked = new HashSet<RangeId>();
@@ -199,7 +294,9 @@ internal sealed class TransactionSearch(
                 missing.ExceptWith(asked);
             }
 
-            var reachable = missing.Where(range => snapshot?.FindRange(range) is not { } found || live.FindCutOff(found) is null).ToList();
+            var reachable = missing
+                .Where(range => snapshot?.FindRange(range) is not { } found || live.FindCutOff(found) is null)
+                .ToList();
             if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
                 return new(Timestamp.Zero, false, isPrepared, snapshot is not null && missing.Count == 0);
             foreach (var range in reachable.Take(MaxWakesAtOnce))
@@ -216,24 +313,42 @@ internal sealed class TransactionSearch(
             grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
     }
 
-    /// <summary>The ranges that may have a part of a transaction. One that is being split off may be there before the answers are.</summary>
-    private static HashSet<RangeId> RangesOf(MetaSnapshot? snapshot) => snapshot is null
-        ? []
-        : [.. snapshot.Ranges
-            .Concat(snapshot.Splits.Where(split => !split.IsDivided).Select(split => split.New))
-            .Where(range => MayTakePart(snapshot, range))
-            .Select(range => range.Id)];
+    /// <summary>
+    /// The ranges that may have a part of a transaction. One that is being split off may be there before the answers
+    /// are.
+    /// </summary>
+    private static HashSet<RangeId> RangesOf(MetaSnapshot? snapshot) =>
+        snapshot is null
+            ? []
+            :
+            [
+                .. snapshot
+                    .Ranges.Concat(snapshot.Splits.Where(split => !split.IsDivided).Select(split => split.New))
+                    .Where(range => MayTakePart(snapshot, range))
+                    .Select(range => range.Id),
+            ];
 
-    /// <summary>A keyspace that is still being created has served nobody, and a closed one commits nothing any more. Neither gets a leader that could answer.</summary>
+    /// <summary>
+    /// A keyspace that is still being created has served nobody, and a closed one commits nothing any more. Neither
+    /// gets a leader that could answer.
+    /// </summary>
     private static bool MayTakePart(MetaSnapshot snapshot, RangeDescriptor range) =>
-        range.Keyspace != SystemKeyspaces.Meta && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true };
+        range.Keyspace != SystemKeyspaces.Meta
+        && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true };
 
-    private async Task<IReadOnlyList<TransactionMemories>> AskNodesAsync(TransactionId transaction, bool fences, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<TransactionMemories>> AskNodesAsync(
+        TransactionId transaction,
+        bool fences,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (timeout <= TimeSpan.Zero)
             return [];
         var asked = live.Names().Where(name => !silent.IsSilent(name)).Select(AskAsync).ToList();
-        await ((Task)Task.WhenAll(asked)).WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await ((Task)Task.WhenAll(asked))
+            .WaitAsync(timeout, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         cancellationToken.ThrowIfCancellationRequested();
         foreach (var late in asked.Where(one => !one.IsCompleted))
             late.Ignore();
@@ -242,7 +357,10 @@ internal sealed class TransactionSearch(
         Task<TransactionMemories> AskAsync(string name)
         {
             var node = grains.GetGrain<INodeGrain>(name);
-            return silent.UnlessSilentAsync(name, fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction));
+            return silent.UnlessSilentAsync(
+                name,
+                fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction)
+            );
         }
     }
 

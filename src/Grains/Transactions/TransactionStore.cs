@@ -11,8 +11,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// Transactions as this node offers them. An interactive one lives in a grain on the node that began it; one that came whole is run here (<see cref="OneRequestRuns"/>). What became
-/// of one whose node is gone is found by its id (<see cref="TransactionSearch"/>).
+/// Transactions as this node offers them. An interactive one lives in a grain on the node that began it; one that came
+/// whole is run here (<see cref="OneRequestRuns"/>). What became of one whose node is gone is found by its id
+/// (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionStore(
     CoordinatorContext context,
@@ -25,19 +26,33 @@ internal sealed class TransactionStore(
     MetaCache meta,
     NodeOptions node,
     IGrainFactory grains,
-    TimeProvider time) : ITransactionStore
+    TimeProvider time
+) : ITransactionStore
 {
-    /// <summary>Ids that one attempt to begin looks at. Enough even if the nodes that answer have only a thousandth of the directory.</summary>
+    /// <summary>
+    /// Ids that one attempt to begin looks at. Enough even if the nodes that answer have only a thousandth of the
+    /// directory.
+    /// </summary>
     private const int MaxDraws = 4096;
 
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a registration that failed waits for a node to be suspected. A killed node refuses calls at once, and is suspected later.</summary>
+    /// <summary>
+    /// How long a registration that failed waits for a node to be suspected. A killed node refuses calls at once, and
+    /// is suspected later.
+    /// </summary>
     private static readonly TimeSpan SuspicionPatience = TimeSpan.FromSeconds(1);
 
-    /// <remarks>The id decides which node's part of the grain directory registers the transaction. If that may be a silent node, another id is drawn.</remarks>
-    public async Task<TransactionBegun> BeginAsync(TransactionOptions options, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <remarks>
+    /// The id decides which node's part of the grain directory registers the transaction. If that may be a silent node,
+    /// another id is drawn.
+    /// </remarks>
+    public async Task<TransactionBegun> BeginAsync(
+        TransactionOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (TransactionCoordinator.WhyNotBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
@@ -84,12 +99,19 @@ internal sealed class TransactionStore(
         for (var draws = 1; ; draws++)
         {
             var id = owner is null ? context.NewId(began) : TransactionOwner.Mark(context.NewId(began), owner);
-            if (registrars?.Invoke(grains.GetGrain<ITransactionGrain>(id.ToString()).GetGrainId()) is not { } silo || !silent.IsSuspected(silo) || draws == MaxDraws)
+            if (
+                registrars?.Invoke(grains.GetGrain<ITransactionGrain>(id.ToString()).GetGrainId()) is not { } silo
+                || !silent.IsSuspected(silo)
+                || draws == MaxDraws
+            )
                 return id;
         }
     }
 
-    /// <summary>Waits until a transaction has begun or failed, the time is up, or a silent node may keep it from beginning. Returns true for the last.</summary>
+    /// <summary>
+    /// Waits until a transaction has begun or failed, the time is up, or a silent node may keep it from beginning.
+    /// Returns true for the last.
+    /// </summary>
     private async Task<bool> IsHeldUpAsync(Task beginning, TimeBudget budget, CancellationToken cancellationToken)
     {
         var waiting = beginning.WaitAsync(budget.Left, time, cancellationToken);
@@ -97,7 +119,8 @@ internal sealed class TransactionStore(
         if (await silent.MayHoldUpAsync(waiting))
             return true;
         cancellationToken.ThrowIfCancellationRequested();
-        return beginning.IsFaulted && await silent.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
+        return beginning.IsFaulted
+            && await silent.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
     }
 
     private async Task<TransactionBegun> ResultOfAsync(Task<TransactionBegun> beginning, Failure late)
@@ -112,22 +135,55 @@ internal sealed class TransactionStore(
         }
     }
 
-    public Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken) =>
-        search.FindAsync(transaction, timeout, cancellationToken);
+    public Task<TransactionView?> FindAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => search.FindAsync(transaction, timeout, cancellationToken);
 
-    public async ValueTask<ReadResult> ReadAsync(TransactionId transaction, string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<ReadResult> ReadAsync(
+        TransactionId transaction,
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
-        var result = await CallAsync(transaction, (grain, left) => grain.ReadAsync(keyspace, key, left), Unreachable, timeout, cancellationToken);
+        var result = await CallAsync(
+            transaction,
+            (grain, left) => grain.ReadAsync(keyspace, key, left),
+            Unreachable,
+            timeout,
+            cancellationToken
+        );
         return result with { Failure = OrOver(transaction, result.Failure) };
     }
 
-    public async ValueTask<ScanResult> ScanAsync(TransactionId transaction, string keyspace, ScanQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<ScanResult> ScanAsync(
+        TransactionId transaction,
+        string keyspace,
+        ScanQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
-        var result = await CallAsync(transaction, (grain, left) => grain.ScanAsync(keyspace, query, left), Unreachable, timeout, cancellationToken);
+        var result = await CallAsync(
+            transaction,
+            (grain, left) => grain.ScanAsync(keyspace, query, left),
+            Unreachable,
+            timeout,
+            cancellationToken
+        );
         return result with { Failure = OrOver(transaction, result.Failure) };
     }
 
-    public async ValueTask<Failure?> WriteAsync(TransactionId transaction, string keyspace, KeyWrite write, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<Failure?> WriteAsync(
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite write,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         var failure = await CallAsync(
@@ -135,23 +191,42 @@ internal sealed class TransactionStore(
             (grain, left) => grain.WriteAsync(keyspace, write, left),
             UnknownOf(transaction, "the transaction's node did not answer in time; the write may have been taken"),
             timeout,
-            cancellationToken);
-        return failure is { Code: ErrorCode.OutcomeUnknown } && await search.IsLostAsync(transaction, regions.IsCoordinatorCutOff, budget.Left, cancellationToken)
+            cancellationToken
+        );
+        return
+            failure is { Code: ErrorCode.OutcomeUnknown }
+            && await search.IsLostAsync(transaction, regions.IsCoordinatorCutOff, budget.Left, cancellationToken)
             ? Over(transaction)
             : OrOver(transaction, failure);
     }
 
-    /// <remarks>Asked again a coordinator gives the same answer. When its node is gone there is soon one that did not begin the transaction; then the ranges tell.</remarks>
-    public async Task<CommitResult> CommitAsync(TransactionId transaction, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <remarks>
+    /// Asked again a coordinator gives the same answer. When its node is gone there is soon one that did not begin the
+    /// transaction; then the ranges tell.
+    /// </remarks>
+    public async Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var fence = new WriteFence(meta);
         if (fence.Refusal is not null)
-            return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction }); // an earlier request may have committed it
+            // An earlier request may have committed it.
+            return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction });
         var budget = new TimeBudget(time, timeout);
         var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
         while (true)
         {
-            var result = await CallAsync(transaction, (grain, left) => grain.CommitAsync(idempotency, left), unanswered, budget.Left, cancellationToken, Lost(transaction));
+            var result = await CallAsync(
+                transaction,
+                (grain, left) => grain.CommitAsync(idempotency, left),
+                unanswered,
+                budget.Left,
+                cancellationToken,
+                Lost(transaction)
+            );
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
                 return fence.Confirm(result);
 
@@ -164,15 +239,25 @@ internal sealed class TransactionStore(
             if (found is { Status: TransactionStatus.Aborted })
                 return CommitResult.Failed(Over(transaction));
             if (isLost)
-                return found is not null ? CommitResult.Failed(NodeIsGone(transaction)) : search.IsForgotten(transaction) ? CommitResult.Failed(Forgotten(transaction)) : result;
+                return found is not null ? CommitResult.Failed(NodeIsGone(transaction))
+                    : search.IsForgotten(transaction) ? CommitResult.Failed(Forgotten(transaction))
+                    : result;
 
-            // Only a node that did not answer is worth waiting for in a cut. Otherwise the region of the coordinator or of the anchor is unreachable.
-            if ((regions.IsAnyUnreachable && !ReferenceEquals(failure, unanswered)) || !await budget.TryPauseAsync(RetryPause, cancellationToken))
+            // Only a node that did not answer is worth waiting for in a cut. Otherwise the region of the coordinator or
+            // of the anchor is unreachable.
+            if (
+                (regions.IsAnyUnreachable && !ReferenceEquals(failure, unanswered))
+                || !await budget.TryPauseAsync(RetryPause, cancellationToken)
+            )
                 return result;
         }
     }
 
-    public async Task<Failure?> RollbackAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<Failure?> RollbackAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var budget = new TimeBudget(time, timeout);
         while (true)
@@ -183,44 +268,80 @@ internal sealed class TransactionStore(
                 UnknownOf(transaction, "the transaction's node did not answer in time"),
                 budget.Left,
                 cancellationToken,
-                Lost(transaction));
-            if (failure is { Code: ErrorCode.OutcomeUnknown } && !regions.IsCoordinatorCutOff(transaction) && await budget.TryPauseAsync(RetryPause, cancellationToken))
+                Lost(transaction)
+            );
+            if (
+                failure is { Code: ErrorCode.OutcomeUnknown }
+                && !regions.IsCoordinatorCutOff(transaction)
+                && await budget.TryPauseAsync(RetryPause, cancellationToken)
+            )
                 continue;
 
             if (failure is not { Code: ErrorCode.TransactionNotFound } || !search.MayHaveBegun(transaction))
                 return failure;
             return await search.FindLostAsync(transaction, budget.Left, cancellationToken) switch
             {
-                { Status: TransactionStatus.Committed } => new Failure(ErrorCode.TransactionExpired, Outcome.Applied, $"transaction {transaction} is committed"),
+                { Status: TransactionStatus.Committed } => new Failure(
+                    ErrorCode.TransactionExpired,
+                    Outcome.Applied,
+                    $"transaction {transaction} is committed"
+                ),
                 { Status: TransactionStatus.Unknown } => NodeIsGone(transaction),
                 _ => null,
             };
         }
     }
 
-    public async Task<TransactionBegun> KeepAliveAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<TransactionBegun> KeepAliveAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
-        var result = await CallAsync(transaction, (grain, _) => grain.KeepAliveAsync(), Unreachable, timeout, cancellationToken);
+        var result = await CallAsync(
+            transaction,
+            (grain, _) => grain.KeepAliveAsync(),
+            Unreachable,
+            timeout,
+            cancellationToken
+        );
         return result with { Failure = OrOver(transaction, result.Failure) };
     }
 
-    public ValueTask<TransactResult> TransactAsync(TransactRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        runs.RunAsync(request, timeout, cancellationToken);
+    public ValueTask<TransactResult> TransactAsync(
+        TransactRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => runs.RunAsync(request, timeout, cancellationToken);
 
     /// <param name="transaction">The transaction.</param>
     /// <param name="ask">The call, with the time that the transaction's node may use.</param>
-    /// <param name="unanswered">The failure if the call fails. The coordinator may have run by then, or by an earlier attempt, even if this call was rejected.</param>
+    /// <param name="unanswered">
+    /// The failure if the call fails. The coordinator may have run by then, or by an earlier attempt, even if this call
+    /// was rejected.
+    /// </param>
     /// <param name="timeout">The time for the answer.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <param name="ifSilent">The failure if the coordinator's node is silent, where that differs.</param>
     private async Task<T> CallAsync<T>(
-        TransactionId transaction, Func<ITransactionGrain, TimeSpan, Task<T>> ask, Failure unanswered, TimeSpan timeout, CancellationToken cancellationToken, Failure? ifSilent = null)
+        TransactionId transaction,
+        Func<ITransactionGrain, TimeSpan, Task<T>> ask,
+        Failure unanswered,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        Failure? ifSilent = null
+    )
         where T : IFailable<T>?
     {
         var budget = new TimeBudget(time, timeout);
         try
         {
-            return await routes.CallAsync(transaction, grain => ask(grain, budget.LeftForCallee), budget, cancellationToken);
+            return await routes.CallAsync(
+                transaction,
+                grain => ask(grain, budget.LeftForCallee),
+                budget,
+                cancellationToken
+            );
         }
         catch (CoordinatorSilentException) when (ifSilent is not null)
         {
@@ -229,7 +350,14 @@ internal sealed class TransactionStore(
         catch (PlacementUnavailableException exception) when (exception.IsRegionUnreachable)
         {
             var detail = $"transaction {transaction} runs in another region, and {exception.Message}";
-            return T.Failed(unanswered.Outcome == Outcome.NotApplied ? Failure.NotApplied(ErrorCode.RegionUnreachable, detail) : unanswered with { Detail = detail });
+            return T.Failed(
+                unanswered.Outcome == Outcome.NotApplied
+                    ? Failure.NotApplied(ErrorCode.RegionUnreachable, detail)
+                    : unanswered with
+                    {
+                        Detail = detail,
+                    }
+            );
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
@@ -246,20 +374,37 @@ internal sealed class TransactionStore(
 
     /// <summary>Whoever has a plausible id had a transaction once.</summary>
     private Failure? OrOver(TransactionId transaction, Failure? failure) =>
-        failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction) ? Over(transaction) : failure;
+        failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction)
+            ? Over(transaction)
+            : failure;
 
-    /// <summary>A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.</summary>
-    private static Failure Lost(TransactionId transaction) => Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that answers has transaction {transaction}");
+    /// <summary>
+    /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.
+    /// </summary>
+    private static Failure Lost(TransactionId transaction) =>
+        Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that answers has transaction {transaction}");
 
-    private static Failure NodeIsGone(TransactionId transaction) => UnknownOf(transaction, "the transaction's node is gone; whether it had been committed is not known yet");
+    private static Failure NodeIsGone(TransactionId transaction) =>
+        UnknownOf(transaction, "the transaction's node is gone; whether it had been committed is not known yet");
 
     private static Failure Forgotten(TransactionId transaction) =>
-        Failure.Unknown(ErrorCode.TransactionNotFound, $"transaction {transaction} ended so long ago that nobody remembers whether it was committed");
+        Failure.Unknown(
+            ErrorCode.TransactionNotFound,
+            $"transaction {transaction} ended so long ago that nobody remembers whether it was committed"
+        );
 
-    private static Failure Unreachable => Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not answer in time");
+    private static Failure Unreachable =>
+        Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not answer in time");
 
-    private static Failure UnknownOf(TransactionId transaction, string detail) => Failure.Unknown(ErrorCode.OutcomeUnknown, detail) with { Transaction = transaction };
+    private static Failure UnknownOf(TransactionId transaction, string detail) =>
+        Failure.Unknown(ErrorCode.OutcomeUnknown, detail) with
+        {
+            Transaction = transaction,
+        };
 
     private static Failure Over(TransactionId transaction) =>
-        Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} is over: it expired, was rolled back, or lost its node; begin another");
+        Failure.NotApplied(
+            ErrorCode.TransactionExpired,
+            $"transaction {transaction} is over: it expired, was rolled back, or lost its node; begin another"
+        );
 }

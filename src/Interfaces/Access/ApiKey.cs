@@ -7,7 +7,14 @@ namespace GrainDb.Interfaces.Access;
 /// <param name="Hash">SHA-256 of the secret.</param>
 /// <param name="CursorKey">Encrypts its cursors. The holder of the secret must not learn it.</param>
 /// <param name="CreatedAt">When it was created.</param>
-internal sealed record ApiKey(string Id, string Name, Role Role, byte[] Hash, byte[] CursorKey, DateTimeOffset CreatedAt)
+internal sealed record ApiKey(
+    string Id,
+    string Name,
+    Role Role,
+    byte[] Hash,
+    byte[] CursorKey,
+    DateTimeOffset CreatedAt
+)
 {
     /// <summary>The data that it can use; null for all.</summary>
     public IReadOnlyList<KeyScope>? Scopes { get; init; }

@@ -1,9 +1,14 @@
 namespace GrainDb.Interfaces.Access;
 
-/// <summary>The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the meta range does not answer.</summary>
+/// <summary>
+/// The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the meta range
+/// does not answer.
+/// </summary>
 internal interface IApiKeyStore
 {
-    /// <summary>How long ago this node's copy was last certain to be complete. It may lack a revocation of this time.</summary>
+    /// <summary>
+    /// How long ago this node's copy was last certain to be complete. It may lack a revocation of this time.
+    /// </summary>
     TimeSpan Age { get; }
 
     /// <summary>Whether all nodes can read a version that names the API key that wrote it.</summary>
@@ -15,7 +20,9 @@ internal interface IApiKeyStore
     /// <summary>Updates this node's copy, and returns all keys.</summary>
     Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken);
 
-    /// <summary>Stores a key, unless the stored keys match <paramref name="unless"/>. A repetition has no further effect.</summary>
+    /// <summary>
+    /// Stores a key, unless the stored keys match <paramref name="unless"/>. A repetition has no further effect.
+    /// </summary>
     /// <returns>Whether the key is stored.</returns>
     Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken);
 

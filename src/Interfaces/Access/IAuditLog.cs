@@ -3,7 +3,10 @@ namespace GrainDb.Interfaces.Access;
 /// <summary>The administrative acts of the last year.</summary>
 internal interface IAuditLog
 {
-    /// <summary>Records that an act begins. Never fails: an operator must be able to repair a cluster that cannot store the entry.</summary>
+    /// <summary>
+    /// Records that an act begins. Never fails: an operator must be able to repair a cluster that cannot store the
+    /// entry.
+    /// </summary>
     Task<AuditEntry> BeginAsync(string action, string target, ApiKey? by, string? address);
 
     /// <summary>Records how the act ended. Never fails.</summary>
@@ -11,7 +14,12 @@ internal interface IAuditLog
 
     /// <summary>Lists entries, newest first, from the one before the id <paramref name="before"/>.</summary>
     /// <exception cref="Errors.GrainDbException">The log cannot be read now.</exception>
-    Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken);
+    Task<IReadOnlyList<AuditEntry>> ListAsync(
+        string? before,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }
 
 /// <summary>One administrative act.</summary>
@@ -26,7 +34,17 @@ internal interface IAuditLog
 /// <param name="Status">The HTTP status of the answer; null while the act runs, and if its node died meanwhile.</param>
 /// <param name="Detail">What the target does not tell.</param>
 internal sealed record AuditEntry(
-    string Id, DateTimeOffset At, string Node, string? KeyId, string? KeyName, string? Address, string Action, string Target, int? Status, string? Detail)
+    string Id,
+    DateTimeOffset At,
+    string Node,
+    string? KeyId,
+    string? KeyName,
+    string? Address,
+    string Action,
+    string Target,
+    int? Status,
+    string? Detail
+)
 {
     public const int IdLength = 24;
 }

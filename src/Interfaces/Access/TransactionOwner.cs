@@ -6,8 +6,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Interfaces.Access;
 
 /// <summary>
-/// Binds an interactive transaction to the API key that began it. The last four bytes of the transaction's id are a hash of the others and of the key's id.
-/// So every node can check the owner without a call. The hash needs no secret, because clients choose neither id.
+/// Binds an interactive transaction to the API key that began it. The last four bytes of the transaction's id are a
+/// hash of the others and of the key's id. So every node can check the owner without a call. The hash needs no secret,
+/// because clients choose neither id.
 /// </summary>
 internal static class TransactionOwner
 {

@@ -31,7 +31,15 @@ public enum BackupJobState : byte
 /// <param name="Timestamp">The moment that is saved or restored, as 16 hex digits.</param>
 /// <param name="Keyspaces">The keyspaces that it saves or creates.</param>
 /// <param name="StartedAt">When it began.</param>
-public sealed record BackupJob(string Id, BackupJobKind Kind, string Backup, string Node, string Timestamp, IReadOnlyList<string> Keyspaces, DateTimeOffset StartedAt)
+public sealed record BackupJob(
+    string Id,
+    BackupJobKind Kind,
+    string Backup,
+    string Node,
+    string Timestamp,
+    IReadOnlyList<string> Keyspaces,
+    DateTimeOffset StartedAt
+)
 {
     /// <summary>How far it has come.</summary>
     public BackupJobState State { get; init; }
@@ -53,10 +61,21 @@ public sealed record BackupJob(string Id, BackupJobKind Kind, string Backup, str
 /// <param name="Since">The backup that it continues; null for a full one.</param>
 /// <param name="Bytes">Bytes of its versions.</param>
 /// <param name="Keyspaces">Its keyspaces.</param>
-public sealed record BackupView(string Name, string Timestamp, DateTimeOffset Time, string? Since, long Bytes, IReadOnlyList<string> Keyspaces);
+public sealed record BackupView(
+    string Name,
+    string Timestamp,
+    DateTimeOffset Time,
+    string? Since,
+    long Bytes,
+    IReadOnlyList<string> Keyspaces
+);
 
 /// <summary>The backups of a node, and the jobs of the cluster.</summary>
 /// <param name="Backups">The backups, the newest first. Only their manifests were checked.</param>
 /// <param name="Problems">What is wrong with the other files that are named like backups.</param>
 /// <param name="Jobs">The job that runs and the last that ended, the newest first.</param>
-public sealed record BackupList(IReadOnlyList<BackupView> Backups, IReadOnlyList<string> Problems, IReadOnlyList<BackupJob> Jobs);
+public sealed record BackupList(
+    IReadOnlyList<BackupView> Backups,
+    IReadOnlyList<string> Problems,
+    IReadOnlyList<BackupJob> Jobs
+);

@@ -22,16 +22,24 @@ public sealed record RestoreRequest(string From, Timestamp At = default, string?
 public sealed record BegunJob(BackupJob Job, bool IsRepeated);
 
 /// <summary>
-/// Backups in the backup directory of this node. A cluster runs one backup or restore at a time, on the node that was asked. Failures are
-/// <see cref="Errors.GrainDbException"/>.
+/// Backups in the backup directory of this node. A cluster runs one backup or restore at a time, on the node that was
+/// asked. Failures are <see cref="Errors.GrainDbException"/>.
 /// </summary>
 public interface IBackups
 {
     /// <summary>Begins a backup. It has everything that strong keyspaces acknowledged before this call.</summary>
-    Task<BegunJob> BeginBackupAsync(BackupRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
+    Task<BegunJob> BeginBackupAsync(
+        BackupRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Begins a restore. Its keyspaces appear together when it is done.</summary>
-    Task<BegunJob> BeginRestoreAsync(RestoreRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
+    Task<BegunJob> BeginRestoreAsync(
+        RestoreRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Lists the backups of this node, and the jobs of the cluster.</summary>
     Task<BackupList> ListAsync(CancellationToken cancellationToken);

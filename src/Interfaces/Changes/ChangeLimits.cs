@@ -9,7 +9,10 @@ public static class ChangeLimits
     /// <summary>Most bytes of keys and values in one answer of a range.</summary>
     public const int MaxBytesPerAnswer = 1024 * 1024;
 
-    /// <summary>Longest wait of a range for a change. Bounded because Orleans cannot move a grain with a waiting call to another node.</summary>
+    /// <summary>
+    /// Longest wait of a range for a change. Bounded because Orleans cannot move a grain with a waiting call to another
+    /// node.
+    /// </summary>
     public static readonly TimeSpan MaxRangeWait = TimeSpan.FromSeconds(10);
 
     /// <summary>A feed reports its progress at least this often.</summary>

@@ -4,27 +4,42 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Changes;
 
-/// <summary>The change feeds of a node. A feed delivers every commit of a keyspace once and in order, also when leaders and nodes change.</summary>
+/// <summary>
+/// The change feeds of a node. A feed delivers every commit of a keyspace once and in order, also when leaders and
+/// nodes change.
+/// </summary>
 public interface IChangeFeed
 {
     /// <summary>
-    /// Opens a feed. Returns after every range of it has answered once, so that a feed that cannot be served fails here. Failures:
-    /// <c>KeyspaceNotFound</c>; <c>UnsupportedForFamily</c>; <c>CursorCompacted</c>: versions above the position were collected, or the position
-    /// belongs to an earlier keyspace of the same name; <c>InvalidRequest</c>: the position is in the future; <c>Overloaded</c>: too many feeds
-    /// wait at a range; <c>Unavailable</c>: a range has no leader.
+    /// Opens a feed. Returns after every range of it has answered once, so that a feed that cannot be served fails
+    /// here. Failures: <c>KeyspaceNotFound</c>; <c>UnsupportedForFamily</c>; <c>CursorCompacted</c>: versions above the
+    /// position were collected, or the position belongs to an earlier keyspace of the same name; <c>InvalidRequest</c>:
+    /// the position is in the future; <c>Overloaded</c>: too many feeds wait at a range; <c>Unavailable</c>: a range
+    /// has no leader.
     /// </summary>
     /// <param name="query">What to follow, and from where.</param>
     /// <param name="timeout">Limit for opening the feed.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    ValueTask<ChangeFeedOpening> OpenAsync(ChangeFeedQuery query, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<ChangeFeedOpening> OpenAsync(
+        ChangeFeedQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }
 
 /// <summary>What a feed follows.</summary>
 /// <param name="Keyspace">Name of the keyspace.</param>
 /// <param name="Prefix">Of the user's keys; empty for all.</param>
 /// <param name="From">The feed begins after this position; null for now.</param>
-/// <param name="IsConnected">Whether the reader stays connected. The ranges then keep, within a bound, the versions that it has not read yet.</param>
-public sealed record ChangeFeedQuery(string Keyspace, ReadOnlyMemory<byte> Prefix, FeedPosition? From, bool IsConnected);
+/// <param name="IsConnected">
+/// Whether the reader stays connected. The ranges then keep, within a bound, the versions that it has not read yet.
+/// </param>
+public sealed record ChangeFeedQuery(
+    string Keyspace,
+    ReadOnlyMemory<byte> Prefix,
+    FeedPosition? From,
+    bool IsConnected
+);
 
 /// <summary>An open feed, or a failure.</summary>
 /// <param name="Failure">Null on success.</param>
@@ -38,8 +53,8 @@ public interface IChangeStream : IAsyncDisposable
     FeedPosition Position { get; }
 
     /// <summary>
-    /// Returns the next changes. If there are none within <paramref name="wait"/>, returns the progress of the feed. The stream buffers a bounded
-    /// number of changes; a slow reader slows down the reading from the ranges.
+    /// Returns the next changes. If there are none within <paramref name="wait"/>, returns the progress of the feed.
+    /// The stream buffers a bounded number of changes; a slow reader slows down the reading from the ranges.
     /// </summary>
     /// <param name="wait">How long to wait for a change.</param>
     /// <param name="cancellationToken">The reader gave up.</param>
@@ -48,7 +63,9 @@ public interface IChangeStream : IAsyncDisposable
 
 /// <summary>The next part of a feed: changes, progress or the end.</summary>
 /// <param name="Changes">The changes in order; empty in a report of progress.</param>
-/// <param name="Position">The position after the last change; without changes, the position up to which the feed is complete.</param>
+/// <param name="Position">
+/// The position after the last change; without changes, the position up to which the feed is complete.
+/// </param>
 /// <param name="End">Why the feed ended, without changes; null while it continues.</param>
 public readonly record struct ChangeBatch(IReadOnlyList<FeedChange> Changes, FeedPosition Position, Failure? End);
 
@@ -71,4 +88,5 @@ public readonly record struct FeedChange(
     Timestamp ExpiresAt,
     string ContentType,
     ReadOnlyMemory<byte> Value,
-    TransactionId Transaction);
+    TransactionId Transaction
+);

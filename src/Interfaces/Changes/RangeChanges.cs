@@ -4,7 +4,9 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Interfaces.Changes;
 
-/// <summary>Asks a range's leader for the versions that were committed after a timestamp in an interval of routing keys.</summary>
+/// <summary>
+/// Asks a range's leader for the versions that were committed after a timestamp in an interval of routing keys.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("graindb.range-changes")]
 public sealed record RangeChanges
 {
@@ -32,20 +34,29 @@ public sealed record RangeChanges
     [Id(5)]
     public int MaxChanges { get; init; } = ChangeLimits.MaxChangesPerAnswer;
 
-    /// <summary>Most bytes of keys and values in the answer; at least 1. Only a single commit with more bytes exceeds it.</summary>
+    /// <summary>
+    /// Most bytes of keys and values in the answer; at least 1. Only a single commit with more bytes exceeds it.
+    /// </summary>
     [Id(6)]
     public int MaxBytes { get; init; } = ChangeLimits.MaxBytesPerAnswer;
 
-    /// <summary>How long the leader waits for a change, or for <see cref="AtLeast"/>, before it answers; at most <see cref="ChangeLimits.MaxRangeWait"/>.</summary>
+    /// <summary>
+    /// How long the leader waits for a change, or for <see cref="AtLeast"/>, before it answers; at most
+    /// <see cref="ChangeLimits.MaxRangeWait"/>.
+    /// </summary>
     [Id(7)]
     public TimeSpan Wait { get; init; }
 
-    /// <summary>The leader answers without a change once no commit at or below this can still appear. It moves its clock to this timestamp.</summary>
+    /// <summary>
+    /// The leader answers without a change once no commit at or below this can still appear. It moves its clock to this
+    /// timestamp.
+    /// </summary>
     [Id(8)]
     public Timestamp AtLeast { get; init; } = Timestamp.Max;
 
     /// <summary>
-    /// Id of the connected feed that asks; empty for none. While it keeps asking, the range keeps, within a bound, all versions above <see cref="Hold"/>.
+    /// Id of the connected feed that asks; empty for none. While it keeps asking, the range keeps, within a bound, all
+    /// versions above <see cref="Hold"/>.
     /// </summary>
     [Id(9)]
     public Guid Feed { get; init; }
@@ -73,7 +84,8 @@ public readonly record struct RangeChange(
     [property: Id(4)] Timestamp ExpiresAt,
     [property: Id(5)] string ContentType,
     [property: Id(6)] ReadOnlyMemory<byte> Value,
-    [property: Id(7)] Transactions.TransactionId Transaction)
+    [property: Id(7)] Transactions.TransactionId Transaction
+)
 {
     /// <summary>Bytes of key and value.</summary>
     public int Bytes => Key.Length + Value.Length;
@@ -88,12 +100,15 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
     public Failure? Failure { get; init; }
 
     /// <summary>
-    /// All versions of the interval above <see cref="RangeChanges.After"/> and at or below <see cref="Resolved"/>, by version, then by routing key.
+    /// All versions of the interval above <see cref="RangeChanges.After"/> and at or below <see cref="Resolved"/>, by
+    /// version, then by routing key.
     /// </summary>
     [Id(1)]
     public IReadOnlyList<RangeChange> Changes { get; init; } = [];
 
-    /// <summary>No version at or below it can still appear, under any leader. Can lie below <see cref="RangeChanges.After"/>.</summary>
+    /// <summary>
+    /// No version at or below it can still appear, under any leader. Can lie below <see cref="RangeChanges.After"/>.
+    /// </summary>
     [Id(2)]
     public Timestamp Resolved { get; init; }
 

@@ -4,4 +4,7 @@ namespace GrainDb.Interfaces.Errors;
 /// <param name="Keyspace">Its keyspace.</param>
 /// <param name="Key">The user's key.</param>
 [GenerateSerializer, Immutable, Alias("graindb.conflict-key")]
-public readonly record struct ConflictKey([property: Id(0)] string Keyspace, [property: Id(1)] ReadOnlyMemory<byte> Key);
+public readonly record struct ConflictKey(
+    [property: Id(0)] string Keyspace,
+    [property: Id(1)] ReadOnlyMemory<byte> Key
+);

@@ -66,19 +66,25 @@ public enum ErrorCode
     /// <summary>A bug.</summary>
     Internal,
 
-    /// <summary>The caller used an old range descriptor. Clients never see this: the store retries with a newer one.</summary>
+    /// <summary>
+    /// The caller used an old range descriptor. Clients never see this: the store retries with a newer one.
+    /// </summary>
     RangeMoved,
 
     /// <summary>The route does not accept the body's media type.</summary>
     UnsupportedMediaType,
 
-    /// <summary>Another transaction changed or holds the listed keys. Nothing was applied; run the transaction again.</summary>
+    /// <summary>
+    /// Another transaction changed or holds the listed keys. Nothing was applied; run the transaction again.
+    /// </summary>
     TransactionConflict,
 
     /// <summary>No such transaction.</summary>
     TransactionNotFound,
 
-    /// <summary>The transaction has ended: it expired, was rolled back, or lost its coordinator. Begin another.</summary>
+    /// <summary>
+    /// The transaction has ended: it expired, was rolled back, or lost its coordinator. Begin another.
+    /// </summary>
     TransactionExpired,
 
     /// <summary>The transaction reads or writes more than the limit.</summary>

@@ -8,9 +8,15 @@ namespace GrainDb.Interfaces.Errors;
 /// <param name="Outcome">What is certain about the effect.</param>
 /// <param name="Detail">For a person: what was wrong, the value, and the bound. Never contains a stored value.</param>
 [GenerateSerializer, Immutable, Alias("graindb.failure")]
-public sealed record Failure([property: Id(0)] ErrorCode Code, [property: Id(1)] Outcome Outcome, [property: Id(2)] string Detail) : IFailable<Failure>
+public sealed record Failure(
+    [property: Id(0)] ErrorCode Code,
+    [property: Id(1)] Outcome Outcome,
+    [property: Id(2)] string Detail
+) : IFailable<Failure>
 {
-    /// <summary>For <see cref="ErrorCode.VersionMismatch"/>: the key's current version; zero when it does not exist.</summary>
+    /// <summary>
+    /// For <see cref="ErrorCode.VersionMismatch"/>: the key's current version; zero when it does not exist.
+    /// </summary>
     [Id(3)]
     public Timestamp CurrentVersion { get; init; }
 
@@ -22,11 +28,16 @@ public sealed record Failure([property: Id(0)] ErrorCode Code, [property: Id(1)]
     [Id(5)]
     public TimeSpan? RetryAfter { get; init; }
 
-    /// <summary>For <see cref="ErrorCode.TransactionConflict"/>: the keys. A range returns routing keys with an empty keyspace.</summary>
+    /// <summary>
+    /// For <see cref="ErrorCode.TransactionConflict"/>: the keys. A range returns routing keys with an empty keyspace.
+    /// </summary>
     [Id(6)]
     public IReadOnlyList<ConflictKey> Keys { get; init; } = [];
 
-    /// <summary>For <see cref="ErrorCode.OutcomeUnknown"/>: the transaction whose status tells the outcome; null when there is none.</summary>
+    /// <summary>
+    /// For <see cref="ErrorCode.OutcomeUnknown"/>: the transaction whose status tells the outcome; null when there is
+    /// none.
+    /// </summary>
     [Id(7)]
     public TransactionId? Transaction { get; init; }
 
@@ -35,8 +46,15 @@ public sealed record Failure([property: Id(0)] ErrorCode Code, [property: Id(1)]
     public ConflictReason Conflict { get; init; }
 
     /// <summary>Whether the same request can succeed later.</summary>
-    public bool Retryable => Code is ErrorCode.Overloaded or ErrorCode.Unavailable or ErrorCode.RangeMoved or ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress
-        or ErrorCode.RateLimited or ErrorCode.RegionUnreachable;
+    public bool Retryable =>
+        Code
+            is ErrorCode.Overloaded
+                or ErrorCode.Unavailable
+                or ErrorCode.RangeMoved
+                or ErrorCode.TransactionConflict
+                or ErrorCode.IdempotencyInProgress
+                or ErrorCode.RateLimited
+                or ErrorCode.RegionUnreachable;
 
     /// <remarks>An operation that has nothing to tell when it succeeds returns its failure, or null.</remarks>
     Failure? IFailable<Failure>.Failure => this;

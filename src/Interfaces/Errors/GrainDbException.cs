@@ -1,6 +1,9 @@
 namespace GrainDb.Interfaces.Errors;
 
-/// <summary>Carries a <see cref="Errors.Failure"/> from administrative calls (keyspaces, topology). Data operations return failures as results.</summary>
+/// <summary>
+/// Carries a <see cref="Errors.Failure"/> from administrative calls (keyspaces, topology). Data operations return
+/// failures as results.
+/// </summary>
 [GenerateSerializer, Alias("graindb.exception")]
 public sealed class GrainDbException : Exception
 {

@@ -1,6 +1,9 @@
 namespace GrainDb.Interfaces.Errors;
 
-/// <summary>The result of an operation, which may be a failure. Whoever retries or passes an operation on needs to know no more of its result.</summary>
+/// <summary>
+/// The result of an operation, which may be a failure. Whoever retries or passes an operation on needs to know no more
+/// of its result.
+/// </summary>
 /// <typeparam name="TSelf">The result itself.</typeparam>
 public interface IFailable<out TSelf>
     where TSelf : IFailable<TSelf>?

@@ -26,18 +26,24 @@ public sealed record ConflictLoser(
     [property: Id(2)] bool Deleted,
     [property: Id(3)] ReadOnlyMemory<byte> Field,
     [property: Id(4)] string ContentType,
-    [property: Id(5)] ReadOnlyMemory<byte> Value);
+    [property: Id(5)] ReadOnlyMemory<byte> Value
+);
 
-/// <summary>A resolved conflict of concurrent writes. Each replica that saw it records it, perhaps with different losers.</summary>
+/// <summary>
+/// A resolved conflict of concurrent writes. Each replica that saw it records it, perhaps with different losers.
+/// </summary>
 /// <param name="Key">The user's key.</param>
 /// <param name="Resolution">How it was resolved.</param>
 /// <param name="Winner">The write that won. Key and winner identify the conflict.</param>
 /// <param name="Losers">The values that lost, in order of their dots.</param>
-/// <param name="At">When it was resolved: the timestamp of the write that resolved it, which is the same on all replicas.</param>
+/// <param name="At">
+/// When it was resolved: the timestamp of the write that resolved it, which is the same on all replicas.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.conflict-record")]
 public sealed record ConflictRecord(
     [property: Id(0)] ReadOnlyMemory<byte> Key,
     [property: Id(1)] ConflictResolution Resolution,
     [property: Id(2)] Dot Winner,
     [property: Id(3)] IReadOnlyList<ConflictLoser> Losers,
-    [property: Id(4)] Timestamp At);
+    [property: Id(4)] Timestamp At
+);

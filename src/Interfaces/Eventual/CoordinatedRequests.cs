@@ -2,8 +2,13 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Eventual;
 
-/// <summary>Asks a replica to coordinate a write. The sender tries a second replica only if the first has answered that nothing was applied.</summary>
-/// <param name="Configuration">Version of the partition configuration that the sender uses. A node with an older version reads the newer one first.</param>
+/// <summary>
+/// Asks a replica to coordinate a write. The sender tries a second replica only if the first has answered that nothing
+/// was applied.
+/// </summary>
+/// <param name="Configuration">
+/// Version of the partition configuration that the sender uses. A node with an older version reads the newer one first.
+/// </param>
 /// <param name="Write">What to write.</param>
 /// <param name="Level">How many replicas must store it.</param>
 /// <param name="Idempotency">Lets a repeated request take effect once; null for none.</param>
@@ -14,7 +19,8 @@ public sealed record CoordinateWrite(
     [property: Id(1)] EventualWrite Write,
     [property: Id(2)] EventualLevel Level,
     [property: Id(3)] IdempotencyStamp? Idempotency,
-    [property: Id(4)] TimeSpan Patience);
+    [property: Id(4)] TimeSpan Patience
+);
 
 /// <summary>Asks a replica to coordinate a read.</summary>
 /// <param name="Configuration">Version of the partition configuration that the sender uses.</param>
@@ -26,4 +32,5 @@ public sealed record CoordinateRead(
     [property: Id(0)] long Configuration,
     [property: Id(1)] ReadOnlyMemory<byte> Key,
     [property: Id(2)] EventualLevel Level,
-    [property: Id(3)] TimeSpan Patience);
+    [property: Id(3)] TimeSpan Patience
+);

@@ -32,8 +32,8 @@ public sealed record EventualContent
     public Int128 Sum { get; init; }
 
     /// <summary>
-    /// Of a set: its elements, without values. Of a map: its fields, ascending by name. Of a register: its value, with the empty name, or
-    /// nothing if it was never set.
+    /// Of a set: its elements, without values. Of a map: its fields, ascending by name. Of a register: its value, with
+    /// the empty name, or nothing if it was never set.
     /// </summary>
     public IReadOnlyList<CrdtField> Fields { get; init; } = [];
 }

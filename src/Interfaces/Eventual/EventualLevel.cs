@@ -22,7 +22,10 @@ public enum EventualLevelKind : byte
     Each,
 }
 
-/// <summary>How many replicas a request of an eventual keyspace waits for. Writes go to all replicas in any case, and so do reads unless the level is local.</summary>
+/// <summary>
+/// How many replicas a request of an eventual keyspace waits for. Writes go to all replicas in any case, and so do
+/// reads unless the level is local.
+/// </summary>
 /// <param name="Kind">The kind of level.</param>
 /// <param name="Count">For <see cref="EventualLevelKind.Count"/>: at least 1.</param>
 [GenerateSerializer, Immutable, Alias("graindb.eventual-level")]
@@ -46,12 +49,16 @@ public readonly record struct EventualLevel([property: Id(0)] EventualLevelKind 
     /// <summary>A number of replicas.</summary>
     public static EventualLevel Of(int count) => new(EventualLevelKind.Count, count);
 
-    /// <summary>How many replicas are needed if the partition has <paramref name="replicas"/>; never more than that. For local and each, both numbers are those of one region.</summary>
-    public int Needed(int replicas) => Kind switch
-    {
-        EventualLevelKind.One => Math.Min(1, replicas),
-        EventualLevelKind.All => replicas,
-        EventualLevelKind.Count => Math.Min(Count, replicas),
-        _ => (replicas / 2) + 1,
-    };
+    /// <summary>
+    /// How many replicas are needed if the partition has <paramref name="replicas"/>; never more than that. For local
+    /// and each, both numbers are those of one region.
+    /// </summary>
+    public int Needed(int replicas) =>
+        Kind switch
+        {
+            EventualLevelKind.One => Math.Min(1, replicas),
+            EventualLevelKind.All => replicas,
+            EventualLevelKind.Count => Math.Min(Count, replicas),
+            _ => (replicas / 2) + 1,
+        };
 }

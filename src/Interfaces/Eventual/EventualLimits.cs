@@ -7,8 +7,8 @@ public static class EventualLimits
     public const int MaxSiblings = 32;
 
     /// <summary>
-    /// Most bytes of all siblings that a key can have after a write. Merging can exceed it, because it adds the siblings of all replicas, each within
-    /// this limit. They still fit into a record of the log.
+    /// Most bytes of all siblings that a key can have after a write. Merging can exceed it, because it adds the
+    /// siblings of all replicas, each within this limit. They still fit into a record of the log.
     /// </summary>
     public const int MaxSiblingBytes = 4 << 20;
 

@@ -33,7 +33,11 @@ public enum EventualReply : byte
 /// <param name="IsStale">Whether it lacked a write that the answer includes.</param>
 [GenerateSerializer, Immutable, Alias("graindb.eventual-vote")]
 public sealed record EventualVote(
-    [property: Id(0)] string Node, [property: Id(1)] EventualReply Reply, [property: Id(2)] string Clock, [property: Id(3)] bool IsStale);
+    [property: Id(0)] string Node,
+    [property: Id(1)] EventualReply Reply,
+    [property: Id(2)] string Clock,
+    [property: Id(3)] bool IsStale
+);
 
 /// <summary>The result of a write of an eventual key.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.eventual-write-result")]
@@ -67,7 +71,9 @@ public sealed record EventualWriteResult : IFailable<EventualWriteResult>
     [Id(6)]
     public IReadOnlyList<EventualVote> Replicas { get; init; } = [];
 
-    /// <summary>The key's encoded state at the coordinator after the write. <see cref="IEventualStates"/> decodes it.</summary>
+    /// <summary>
+    /// The key's encoded state at the coordinator after the write. <see cref="IEventualStates"/> decodes it.
+    /// </summary>
     [Id(7)]
     public ReadOnlyMemory<byte> State { get; init; }
 
@@ -95,7 +101,9 @@ public sealed record EventualReadResult : IFailable<EventualReadResult>
     [Id(0)]
     public Failure? Failure { get; init; }
 
-    /// <summary>The merged state, encoded; empty for a key without one. <see cref="IEventualStates"/> decodes it.</summary>
+    /// <summary>
+    /// The merged state, encoded; empty for a key without one. <see cref="IEventualStates"/> decodes it.
+    /// </summary>
     [Id(1)]
     public ReadOnlyMemory<byte> State { get; init; }
 

@@ -29,13 +29,15 @@ public sealed record EventualWrite
     [Id(2)]
     public ReadOnlyMemory<byte> Value { get; init; }
 
-    /// <summary>Media type of the value, at most <see cref="Keys.KeyLimits.MaxContentTypeBytes"/> ASCII bytes; empty for none.</summary>
+    /// <summary>
+    /// Media type of the value, at most <see cref="Keys.KeyLimits.MaxContentTypeBytes"/> ASCII bytes; empty for none.
+    /// </summary>
     [Id(3)]
     public string ContentType { get; init; } = "";
 
     /// <summary>
-    /// The context that a read returned to the client. Without it a put adds a sibling, under policies that keep siblings, and a deletion or
-    /// removal affects everything that the coordinating replica knows.
+    /// The context that a read returned to the client. Without it a put adds a sibling, under policies that keep
+    /// siblings, and a deletion or removal affects everything that the coordinating replica knows.
     /// </summary>
     [Id(4)]
     public ReadOnlyMemory<byte> Context { get; init; }

@@ -15,7 +15,8 @@ public sealed record Hint(
     [property: Id(1)] ReplicaDescriptor Target,
     [property: Id(2)] ReadOnlyMemory<byte> Key,
     [property: Id(3)] ReadOnlyMemory<byte> State,
-    [property: Id(4)] long Epoch);
+    [property: Id(4)] long Epoch
+);
 
 /// <summary>The outcome of a hint.</summary>
 public enum HintOutcome : byte

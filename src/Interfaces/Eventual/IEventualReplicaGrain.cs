@@ -1,8 +1,9 @@
 namespace GrainDb.Interfaces.Eventual;
 
 /// <summary>
-/// One replica of an eventual partition, addressed by <c>range@node</c>. It is only ever activated on that node: while the node is down,
-/// calls fail. A call that times out may have taken effect. Every call but <see cref="CoordinateAsync(CoordinateWrite)"/> can be repeated.
+/// One replica of an eventual partition, addressed by <c>range@node</c>. It is only ever activated on that node: while
+/// the node is down, calls fail. A call that times out may have taken effect. Every call but
+/// <see cref="CoordinateAsync(CoordinateWrite)"/> can be repeated.
 /// </summary>
 [Alias("graindb.eventual-replica-grain")]
 public interface IEventualReplicaGrain : IGrainWithStringKey
@@ -43,7 +44,9 @@ public interface IEventualReplicaGrain : IGrainWithStringKey
     [Alias("export"), ResponseTimeout("00:00:05")]
     Task<StatesPage> ExportAsync(StatesExport request) => throw new NotSupportedException();
 
-    /// <summary>Carries out a step of a garbage collection round. The replica stores it durably before it answers.</summary>
+    /// <summary>
+    /// Carries out a step of a garbage collection round. The replica stores it durably before it answers.
+    /// </summary>
     [Alias("step"), ResponseTimeout("00:00:10")]
     Task<RoundAnswer> StepAsync(RoundRequest request);
 
@@ -51,18 +54,27 @@ public interface IEventualReplicaGrain : IGrainWithStringKey
     [Alias("find-request"), ResponseTimeout("00:00:02")]
     Task<RequestAnswer> FindRequestAsync(RequestQuery query);
 
-    /// <summary>Tells a replica that it may lack writes. Returns whether it noted that durably; false if this node has another replica.</summary>
+    /// <summary>
+    /// Tells a replica that it may lack writes. Returns whether it noted that durably; false if this node has another
+    /// replica.
+    /// </summary>
     /// <param name="replica">Incarnation of the intended replica.</param>
     [Alias("mark-for-repair"), ResponseTimeout("00:00:05")]
     Task<bool> MarkForRepairAsync(Guid replica);
 
-    /// <summary>Durably removes the recorded conflicts of a key that a write won. Returns whether there were any; null if the replica cannot write.</summary>
+    /// <summary>
+    /// Durably removes the recorded conflicts of a key that a write won. Returns whether there were any; null if the
+    /// replica cannot write.
+    /// </summary>
     /// <param name="key">The user's key.</param>
     /// <param name="winner">The write that won.</param>
     [Alias("dismiss"), ResponseTimeout("00:00:10")]
     Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner);
 
-    /// <summary>Schedules a comparison of the replica with all others. Returns false if this node has no replica of the partition.</summary>
+    /// <summary>
+    /// Schedules a comparison of the replica with all others. Returns false if this node has no replica of the
+    /// partition.
+    /// </summary>
     [Alias("compare"), ResponseTimeout("00:00:05")]
     Task<bool> CompareAsync();
 

@@ -2,7 +2,9 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Interfaces.Eventual;
 
-/// <summary>Decodes the states in results of <see cref="IEventualStore"/>. Only the node that answers the client does this.</summary>
+/// <summary>
+/// Decodes the states in results of <see cref="IEventualStore"/>. Only the node that answers the client does this.
+/// </summary>
 public interface IEventualStates
 {
     /// <summary>Decodes a state.</summary>
@@ -12,6 +14,8 @@ public interface IEventualStates
     /// <exception cref="InvalidDataException">The bytes are not a state under this policy.</exception>
     EventualContent Read(ConflictPolicy policy, ReadOnlyMemory<byte> state, Timestamp now);
 
-    /// <summary>Checks a context that a client sent. Returns what is wrong; null when it is valid for a write of the key.</summary>
+    /// <summary>
+    /// Checks a context that a client sent. Returns what is wrong; null when it is valid for a write of the key.
+    /// </summary>
     string? ProblemOf(ReadOnlyMemory<byte> context, ReadOnlyMemory<byte> key);
 }

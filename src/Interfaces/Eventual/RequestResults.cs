@@ -3,7 +3,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Eventual;
 
-/// <summary>The result of a write with an idempotency key. Replicas store it together with the state that the write made.</summary>
+/// <summary>
+/// The result of a write with an idempotency key. Replicas store it together with the state that the write made.
+/// </summary>
 /// <param name="Stamp">The request.</param>
 /// <param name="Dot">The dot of the write.</param>
 /// <param name="Version">Its timestamp.</param>
@@ -15,14 +17,19 @@ public sealed record RequestResult(
     [property: Id(1)] Dot Dot,
     [property: Id(2)] Timestamp Version,
     [property: Id(3)] bool Existed,
-    [property: Id(4)] ReadOnlyMemory<byte> Context);
+    [property: Id(4)] ReadOnlyMemory<byte> Context
+);
 
 /// <summary>Asks a replica for the result of a write with an idempotency key.</summary>
 /// <param name="Replica">Incarnation of the intended replica.</param>
 /// <param name="Configuration">Version of the partition configuration that the sender uses.</param>
 /// <param name="Key">The client's idempotency key.</param>
 [GenerateSerializer, Immutable, Alias("graindb.request-query")]
-public sealed record RequestQuery([property: Id(0)] Guid Replica, [property: Id(1)] long Configuration, [property: Id(2)] string Key)
+public sealed record RequestQuery(
+    [property: Id(0)] Guid Replica,
+    [property: Id(1)] long Configuration,
+    [property: Id(2)] string Key
+)
 {
     /// <summary>The key in its other form (<see cref="IdempotencyStamp.OtherKey"/>); null for none.</summary>
     [Id(3)]

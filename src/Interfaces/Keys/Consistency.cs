@@ -20,15 +20,23 @@ public enum ReadLevel : byte
 
 /// <summary>The consistency of a read.</summary>
 /// <param name="Level">The level.</param>
-/// <param name="MaxStaleness"><see cref="ReadLevel.Bounded"/>: how old the state may be. Zero: only the leader can serve it.</param>
-/// <param name="Seen"><see cref="ReadLevel.Session"/>: the newest timestamp of the session; zero for a new session.</param>
-/// <param name="LocalOnly">Whether the read fails where the local replica cannot serve it, instead of going to the leader (<c>fallback=none</c>).</param>
+/// <param name="MaxStaleness">
+/// <see cref="ReadLevel.Bounded"/>: how old the state may be. Zero: only the leader can serve it.
+/// </param>
+/// <param name="Seen">
+/// <see cref="ReadLevel.Session"/>: the newest timestamp of the session; zero for a new session.
+/// </param>
+/// <param name="LocalOnly">
+/// Whether the read fails where the local replica cannot serve it, instead of going to the leader
+/// (<c>fallback=none</c>).
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.read-consistency")]
 public readonly record struct ReadConsistency(
     [property: Id(0)] ReadLevel Level,
     [property: Id(1)] TimeSpan MaxStaleness,
     [property: Id(2)] Timestamp Seen,
-    [property: Id(3)] bool LocalOnly)
+    [property: Id(3)] bool LocalOnly
+)
 {
     /// <summary>The default.</summary>
     public static readonly ReadConsistency Linearizable;
@@ -41,11 +49,15 @@ public enum WriteLevel : byte
     Quorum,
 
     /// <summary>
-    /// Every voter. If the deadline comes first, the write still succeeds, because a majority has it. The answer then names the replicas that have it.
+    /// Every voter. If the deadline comes first, the write still succeeds, because a majority has it. The answer then
+    /// names the replicas that have it.
     /// </summary>
     All,
 
-    /// <summary>A majority of the voters, and a voter or reader in each of <see cref="WriteOptions.Regions"/> regions. The deadline ends it as it ends <see cref="All"/>.</summary>
+    /// <summary>
+    /// A majority of the voters, and a voter or reader in each of <see cref="WriteOptions.Regions"/> regions. The
+    /// deadline ends it as it ends <see cref="All"/>.
+    /// </summary>
     Regions,
 }
 
@@ -76,4 +88,8 @@ public enum ReplicaReply : byte
 /// <param name="Reply">Its reply.</param>
 /// <param name="Lsn">Last record of the range's log that it is known to store; zero when not known.</param>
 [GenerateSerializer, Immutable, Alias("graindb.replica-vote")]
-public sealed record ReplicaVote([property: Id(0)] string Node, [property: Id(1)] ReplicaReply Reply, [property: Id(2)] Replicas.Lsn Lsn);
+public sealed record ReplicaVote(
+    [property: Id(0)] string Node,
+    [property: Id(1)] ReplicaReply Reply,
+    [property: Id(2)] Replicas.Lsn Lsn
+);

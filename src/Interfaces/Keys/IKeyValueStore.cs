@@ -1,9 +1,9 @@
 namespace GrainDb.Interfaces.Keys;
 
 /// <summary>
-/// The operations on strong keyspaces that a node offers to the API in its process. The store finds the key's range and calls its
-/// leader, without a network call if the leader is local. It retries within the timeout only when nothing can have been proposed.
-/// Expected failures are results, not exceptions. Keys are the user's keys.
+/// The operations on strong keyspaces that a node offers to the API in its process. The store finds the key's range and
+/// calls its leader, without a network call if the leader is local. It retries within the timeout only when nothing can
+/// have been proposed. Expected failures are results, not exceptions. Keys are the user's keys.
 /// </summary>
 public interface IKeyValueStore
 {
@@ -11,15 +11,26 @@ public interface IKeyValueStore
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="write">What to write.</param>
     /// <param name="options">Durability level and idempotency.</param>
-    /// <param name="timeout">Limit for the whole operation. A write that was proposed and is not committed by then is <c>OutcomeUnknown</c>.</param>
+    /// <param name="timeout">
+    /// Limit for the whole operation. A write that was proposed and is not committed by then is <c>OutcomeUnknown</c>.
+    /// </param>
     /// <param name="cancellationToken">The caller gave up: the write may still commit.</param>
-    ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<WriteResult> WriteAsync(
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
-    /// <summary>Reads the newest version at <paramref name="asOf"/> (zero: now, as <paramref name="consistency"/> says).</summary>
+    /// <summary>
+    /// Reads the newest version at <paramref name="asOf"/> (zero: now, as <paramref name="consistency"/> says).
+    /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="asOf">
-    /// Snapshot, or zero. All replicas give the same answer at a snapshot, so the consistency then only decides which replicas may serve it.
+    /// Snapshot, or zero. All replicas give the same answer at a snapshot, so the consistency then only decides which
+    /// replicas may serve it.
     /// </param>
     /// <param name="consistency">What the read must see, and whether followers may serve it.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
@@ -30,7 +41,8 @@ public interface IKeyValueStore
         Timestamp asOf,
         ReadConsistency consistency,
         TimeSpan timeout,
-        CancellationToken cancellationToken);
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Reads one page of a snapshot over any number of ranges.</summary>
     /// <param name="keyspace">Name of the keyspace.</param>
@@ -38,21 +50,42 @@ public interface IKeyValueStore
     /// <param name="consistency">What the scan must see, and whether followers may serve it.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    ValueTask<ScanResult> ScanAsync(string keyspace, ScanQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
-    /// <summary>Reads the newest retained versions of a key, at most <see cref="KeyLimits.MaxHistoryVersions"/>.</summary>
+    /// <summary>
+    /// Reads the newest retained versions of a key, at most <see cref="KeyLimits.MaxHistoryVersions"/>.
+    /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
-    /// <summary>Reads a page of the retained versions of a key. A store that does not override this pages through the newest versions only.</summary>
+    /// <summary>
+    /// Reads a page of the retained versions of a key. A store that does not override this pages through the newest
+    /// versions only.
+    /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="key">The user's key.</param>
     /// <param name="query">Which versions.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    async ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, HistoryQuery query, TimeSpan timeout, CancellationToken cancellationToken) =>
-        query.CutFrom(await HistoryAsync(keyspace, key, timeout, cancellationToken));
+    async ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        HistoryQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => query.CutFrom(await HistoryAsync(keyspace, key, timeout, cancellationToken));
 }

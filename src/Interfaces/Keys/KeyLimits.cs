@@ -39,10 +39,14 @@ public static class KeyLimits
     public static readonly TimeSpan MaxTimeToLive = TimeSpan.FromDays(3650);
 
     /// <summary>Returns why a key is invalid; null if it is valid.</summary>
-    public static Failure? Check(ReadOnlyMemory<byte> key) => key.Length switch
-    {
-        0 => Failure.NotApplied(Errors.ErrorCode.InvalidKey, "the key is empty"),
-        > MaxKeyBytes => Failure.NotApplied(Errors.ErrorCode.KeyTooLarge, $"the key has {key.Length} bytes; the limit is {MaxKeyBytes}"),
-        _ => null,
-    };
+    public static Failure? Check(ReadOnlyMemory<byte> key) =>
+        key.Length switch
+        {
+            0 => Failure.NotApplied(Errors.ErrorCode.InvalidKey, "the key is empty"),
+            > MaxKeyBytes => Failure.NotApplied(
+                Errors.ErrorCode.KeyTooLarge,
+                $"the key has {key.Length} bytes; the limit is {MaxKeyBytes}"
+            ),
+            _ => null,
+        };
 }

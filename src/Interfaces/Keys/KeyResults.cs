@@ -13,7 +13,8 @@ public sealed record ServedBy(
     [property: Id(0)] string Region,
     [property: Id(1)] RangeId Range,
     [property: Id(2)] string Node,
-    [property: Id(3)] ReplicaRole Role);
+    [property: Id(3)] ReplicaRole Role
+);
 
 /// <summary>The result of a write: a failure, or the commit timestamp.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.write-result")]
@@ -27,7 +28,9 @@ public sealed record WriteResult : IFailable<WriteResult>
     [Id(1)]
     public Timestamp Version { get; init; }
 
-    /// <summary>Whether the key had a live version before the write. Of a request with several keys: the first key.</summary>
+    /// <summary>
+    /// Whether the key had a live version before the write. Of a request with several keys: the first key.
+    /// </summary>
     [Id(2)]
     public bool Existed { get; init; }
 
@@ -39,7 +42,9 @@ public sealed record WriteResult : IFailable<WriteResult>
     [Id(4)]
     public IReadOnlyList<ReplicaVote> Replicas { get; init; } = [];
 
-    /// <summary>Whether the same request took effect earlier. Everything here is then the result of that time.</summary>
+    /// <summary>
+    /// Whether the same request took effect earlier. Everything here is then the result of that time.
+    /// </summary>
     [Id(5)]
     public bool IsRepeated { get; init; }
 
@@ -47,7 +52,10 @@ public sealed record WriteResult : IFailable<WriteResult>
     [Id(6)]
     public ReadOnlyMemory<byte> Answer { get; init; }
 
-    /// <summary>Whether the attempt failed because the range cannot tell by its <see cref="RangeWrite.Id"/> what became of other attempts.</summary>
+    /// <summary>
+    /// Whether the attempt failed because the range cannot tell by its <see cref="RangeWrite.Id"/> what became of other
+    /// attempts.
+    /// </summary>
     [Id(7)]
     public bool IsIdUnusable { get; init; }
 
@@ -91,7 +99,9 @@ public sealed record ReadResult : IFailable<ReadResult>
     [Id(7)]
     public TimeSpan? Staleness { get; init; }
 
-    /// <summary>To a transaction: timestamp of an uncertain version or intent above its snapshot, instead of a value; else zero.</summary>
+    /// <summary>
+    /// To a transaction: timestamp of an uncertain version or intent above its snapshot, instead of a value; else zero.
+    /// </summary>
     [Id(8)]
     public Timestamp UncertainAt { get; init; }
 
@@ -99,7 +109,10 @@ public sealed record ReadResult : IFailable<ReadResult>
     [Id(9)]
     public Timestamp Clock { get; init; }
 
-    /// <summary>When the version expires; zero for never. Null when the key was not found, or when a node of an earlier version answered.</summary>
+    /// <summary>
+    /// When the version expires; zero for never. Null when the key was not found, or when a node of an earlier version
+    /// answered.
+    /// </summary>
     [Id(10)]
     public Timestamp? ExpiresAt { get; init; }
 
@@ -117,7 +130,8 @@ public readonly record struct ScanItem(
     [property: Id(0)] ReadOnlyMemory<byte> Key,
     [property: Id(1)] Timestamp Version,
     [property: Id(2)] string ContentType,
-    [property: Id(3)] ReadOnlyMemory<byte> Value)
+    [property: Id(3)] ReadOnlyMemory<byte> Value
+)
 {
     /// <summary>When the version expires; zero for never, and when a node of an earlier version answered.</summary>
     [Id(4)]
@@ -137,7 +151,8 @@ public sealed record ScanResult : IFailable<ScanResult>
     public IReadOnlyList<ScanItem> Items { get; init; } = [];
 
     /// <summary>
-    /// The *routing key* at which the next page begins; null when the scan is complete. Forward it is the inclusive start, in reverse the exclusive end.
+    /// The *routing key* at which the next page begins; null when the scan is complete. Forward it is the inclusive
+    /// start, in reverse the exclusive end.
     /// </summary>
     [Id(2)]
     public byte[]? ResumeKey { get; init; }
@@ -154,7 +169,9 @@ public sealed record ScanResult : IFailable<ScanResult>
     [Id(5)]
     public TimeSpan? Staleness { get; init; }
 
-    /// <summary>To a transaction: the highest uncertain timestamp above its snapshot, instead of rows; else zero.</summary>
+    /// <summary>
+    /// To a transaction: the highest uncertain timestamp above its snapshot, instead of rows; else zero.
+    /// </summary>
     [Id(6)]
     public Timestamp UncertainAt { get; init; }
 
@@ -178,7 +195,8 @@ public readonly record struct HistoryItem(
     [property: Id(1)] bool Deleted,
     [property: Id(2)] Timestamp ExpiresAt,
     [property: Id(3)] string ContentType,
-    [property: Id(4)] ReadOnlyMemory<byte> Value)
+    [property: Id(4)] ReadOnlyMemory<byte> Value
+)
 {
     /// <summary>The id of the API key that wrote it; zero if that was not recorded.</summary>
     [Id(5)]

@@ -26,7 +26,9 @@ public enum ConditionKind : byte
     NotExists,
 }
 
-/// <summary>A condition of a write. The leader checks it against the newest version, atomically with the commit.</summary>
+/// <summary>
+/// A condition of a write. The leader checks it against the newest version, atomically with the commit.
+/// </summary>
 /// <param name="Kind">The kind of condition.</param>
 /// <param name="Version">For <see cref="ConditionKind.VersionEquals"/>.</param>
 [GenerateSerializer, Immutable, Alias("graindb.write-condition")]
@@ -37,12 +39,19 @@ public readonly record struct WriteCondition([property: Id(0)] ConditionKind Kin
 }
 
 /// <summary>One write of one key.</summary>
-/// <param name="Key">1 to <see cref="KeyLimits.MaxKeyBytes"/> bytes: the user's key at <see cref="IKeyValueStore"/>, the routing key at a range.</param>
+/// <param name="Key">
+/// 1 to <see cref="KeyLimits.MaxKeyBytes"/> bytes: the user's key at <see cref="IKeyValueStore"/>, the routing key at a
+/// range.
+/// </param>
 /// <param name="Kind">Put or delete.</param>
 /// <param name="Value">The value of a put; empty for a delete.</param>
-/// <param name="ContentType">Media type of the value, at most <see cref="KeyLimits.MaxContentTypeBytes"/> ASCII bytes; empty for none.</param>
+/// <param name="ContentType">
+/// Media type of the value, at most <see cref="KeyLimits.MaxContentTypeBytes"/> ASCII bytes; empty for none.
+/// </param>
 /// <param name="Condition">What must hold for the current version.</param>
-/// <param name="TimeToLive">How long after its commit timestamp the version expires; null for never. An expired version reads as absent.</param>
+/// <param name="TimeToLive">
+/// How long after its commit timestamp the version expires; null for never. An expired version reads as absent.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.key-write")]
 public sealed record KeyWrite(
     [property: Id(0)] ReadOnlyMemory<byte> Key,
@@ -50,18 +59,20 @@ public sealed record KeyWrite(
     [property: Id(2)] ReadOnlyMemory<byte> Value,
     [property: Id(3)] string ContentType,
     [property: Id(4)] WriteCondition Condition,
-    [property: Id(5)] TimeSpan? TimeToLive)
+    [property: Id(5)] TimeSpan? TimeToLive
+)
 {
     /// <summary>
-    /// When the version expires, whatever its commit timestamp is; zero where <see cref="TimeToLive"/> decides. A partial change, like an increment, keeps the
-    /// expiry of the version before it this way. <see cref="TimeToLive"/> then has about the same value, for nodes of earlier versions, which read only that.
+    /// When the version expires, whatever its commit timestamp is; zero where <see cref="TimeToLive"/> decides. A
+    /// partial change, like an increment, keeps the expiry of the version before it this way. <see cref="TimeToLive"/>
+    /// then has about the same value, for nodes of earlier versions, which read only that.
     /// </summary>
     [Id(6)]
     public Timestamp ExpiresAt { get; init; }
 
     /// <summary>
-    /// The id of the API key that writes, which is stored with the version; zero for none. The HTTP API sets it. Other callers leave it zero, because nodes of
-    /// earlier versions cannot read such a version.
+    /// The id of the API key that writes, which is stored with the version; zero for none. The HTTP API sets it. Other
+    /// callers leave it zero, because nodes of earlier versions cannot read such a version.
     /// </summary>
     [Id(7)]
     public ulong Writer { get; init; }
@@ -69,9 +80,12 @@ public sealed record KeyWrite(
     /// <summary>The same write with a fixed expiry, which does not depend on the commit timestamp.</summary>
     /// <param name="expiresAt">When it expires; zero for never.</param>
     /// <param name="now">A moment before the commit.</param>
-    public KeyWrite Expiring(Timestamp expiresAt, Timestamp now) => this with
-    {
-        ExpiresAt = expiresAt,
-        TimeToLive = expiresAt.IsZero ? null : TimeSpan.FromMilliseconds(Math.Max(1, expiresAt.Milliseconds - now.Milliseconds)),
-    };
+    public KeyWrite Expiring(Timestamp expiresAt, Timestamp now) =>
+        this with
+        {
+            ExpiresAt = expiresAt,
+            TimeToLive = expiresAt.IsZero
+                ? null
+                : TimeSpan.FromMilliseconds(Math.Max(1, expiresAt.Milliseconds - now.Milliseconds)),
+        };
 }

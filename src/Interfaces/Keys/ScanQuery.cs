@@ -1,8 +1,9 @@
 namespace GrainDb.Interfaces.Keys;
 
 /// <summary>
-/// A scan over a keyspace. A range-partitioned keyspace returns rows in key order. A hash-partitioned one returns them in the order
-/// of their hashes. It reads all keys and filters them by the bounds, so a page can have fewer rows than the limit.
+/// A scan over a keyspace. A range-partitioned keyspace returns rows in key order. A hash-partitioned one returns them
+/// in the order of their hashes. It reads all keys and filters them by the bounds, so a page can have fewer rows than
+/// the limit.
 /// </summary>
 /// <param name="Start">Inclusive lower bound of the user's keys; empty for none.</param>
 /// <param name="End">Exclusive upper bound; null for none.</param>
@@ -19,10 +20,12 @@ public sealed record ScanQuery(
     [property: Id(3)] int Limit,
     [property: Id(4)] bool Reverse,
     [property: Id(5)] bool KeysOnly,
-    [property: Id(6)] byte[]? ResumeKey)
+    [property: Id(6)] byte[]? ResumeKey
+)
 {
     /// <summary>
-    /// The smallest key above every key with this prefix (exclusive end of a prefix scan); null when there is none (empty prefix, or all bytes 0xFF).
+    /// The smallest key above every key with this prefix (exclusive end of a prefix scan); null when there is none
+    /// (empty prefix, or all bytes 0xFF).
     /// </summary>
     public static ReadOnlyMemory<byte>? EndOfPrefix(ReadOnlyMemory<byte> prefix)
     {

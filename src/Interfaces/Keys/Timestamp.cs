@@ -4,8 +4,9 @@ using System.Globalization;
 namespace GrainDb.Interfaces.Keys;
 
 /// <summary>
-/// A value of a hybrid logical clock: 48 bits of milliseconds since the Unix epoch, then 16 bits of counter. Versions, snapshots and retention use timestamps;
-/// positions in a log use <see cref="Replicas.Lsn"/>. As text it has 16 lower-case hex digits. Source: Kulkarni et al., "Logical Physical Clocks" (2014).
+/// A value of a hybrid logical clock: 48 bits of milliseconds since the Unix epoch, then 16 bits of counter. Versions,
+/// snapshots and retention use timestamps; positions in a log use <see cref="Replicas.Lsn"/>. As text it has 16
+/// lower-case hex digits. Source: Kulkarni et al., "Logical Physical Clocks" (2014).
 /// </summary>
 /// <param name="Value">The 64 bits.</param>
 [GenerateSerializer, Immutable, Alias("graindb.timestamp")]
@@ -66,7 +67,9 @@ public readonly record struct Timestamp([property: Id(0)] ulong Value) : ICompar
     /// <summary>Reads 16 hex digits.</summary>
     public static bool TryParse([NotNullWhen(true)] string? text, out Timestamp timestamp)
     {
-        var ok = ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) && text!.Length == 16;
+        var ok =
+            ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+            && text!.Length == 16;
         timestamp = ok ? new(value) : Zero;
         return ok;
     }

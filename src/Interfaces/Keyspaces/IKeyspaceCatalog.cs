@@ -14,17 +14,25 @@ public sealed record KeyspaceChange(KeyspaceDescriptor Keyspace, bool Created, b
 
 /// <summary>A change of a keyspace. Everything else is fixed at its creation.</summary>
 /// <param name="Retention">How long old versions stay readable; null to keep it as it is.</param>
-/// <param name="DefaultIsolation">Isolation of transactions that name none; null to keep it as it is. Each node applies it once it has learned of it.</param>
+/// <param name="DefaultIsolation">
+/// Isolation of transactions that name none; null to keep it as it is. Each node applies it once it has learned of it.
+/// </param>
 public sealed record KeyspacePatch(TimeSpan? Retention, IsolationLevel? DefaultIsolation = null)
 {
-    /// <summary>How many replicas each range gets; null: as many as now. Replicas are added or removed in the background.</summary>
+    /// <summary>
+    /// How many replicas each range gets; null: as many as now. Replicas are added or removed in the background.
+    /// </summary>
     public int? ReplicationFactor { get; init; }
 
-    /// <summary>The new regions, which replace all rules; null to keep them. Ranges are split and moved in the background.</summary>
+    /// <summary>
+    /// The new regions, which replace all rules; null to keep them. Ranges are split and moved in the background.
+    /// </summary>
     public KeyspaceRegions? Regions { get; init; }
 }
 
-/// <summary>The keyspaces of the cluster. The meta range stores them. Failures are <see cref="Errors.GrainDbException"/>.</summary>
+/// <summary>
+/// The keyspaces of the cluster. The meta range stores them. Failures are <see cref="Errors.GrainDbException"/>.
+/// </summary>
 public interface IKeyspaceCatalog
 {
     /// <summary>All keyspaces by name.</summary>
@@ -34,35 +42,54 @@ public interface IKeyspaceCatalog
     Task<KeyspaceDescriptor?> GetAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Creates the keyspace with its ranges in one atomic write. Succeeds also when it exists with the same configuration.
-    /// With another one it fails with <see cref="Errors.ErrorCode.KeyspaceExists"/>, out of bounds with <see cref="Errors.ErrorCode.InvalidRequest"/>.
+    /// Creates the keyspace with its ranges in one atomic write. Succeeds also when it exists with the same
+    /// configuration. With another one it fails with <see cref="Errors.ErrorCode.KeyspaceExists"/>, out of bounds with
+    /// <see cref="Errors.ErrorCode.InvalidRequest"/>.
     /// </summary>
     /// <param name="keyspace">The configuration.</param>
-    /// <param name="idempotency">Lets a repeated request take effect once; null for none. The catalog fills in its answer.</param>
+    /// <param name="idempotency">
+    /// Lets a repeated request take effect once; null for none. The catalog fills in its answer.
+    /// </param>
     /// <param name="cancellationToken">The caller gave up: it may still be created.</param>
-    Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
+    Task<KeyspaceChange> CreateAsync(
+        KeyspaceDescriptor keyspace,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Changes retention, default isolation, replication factor or regions.</summary>
     /// <param name="name">The keyspace.</param>
     /// <param name="patch">The change.</param>
-    /// <param name="idempotency">Lets a repeated request take effect once; null for none. The catalog fills in its answer.</param>
+    /// <param name="idempotency">
+    /// Lets a repeated request take effect once; null for none. The catalog fills in its answer.
+    /// </param>
     /// <param name="cancellationToken">The caller gave up: it may still be changed.</param>
-    Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
+    Task<KeyspaceChange> UpdateAsync(
+        string name,
+        KeyspacePatch patch,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Removes the keyspace. Its ranges and their files follow in the background.</summary>
     /// <param name="name">The keyspace.</param>
-    /// <param name="idempotency">Lets a repeated request take effect once; null for none. The catalog fills in its answer.</param>
+    /// <param name="idempotency">
+    /// Lets a repeated request take effect once; null for none. The catalog fills in its answer.
+    /// </param>
     /// <param name="cancellationToken">The caller gave up: it may still be removed.</param>
     Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CreateAsync(KeyspaceDescriptor, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) => CreateAsync(keyspace, idempotency: null, cancellationToken);
+    Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken) =>
+        CreateAsync(keyspace, idempotency: null, cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync(string, KeyspacePatch, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, CancellationToken cancellationToken) => UpdateAsync(name, patch, idempotency: null, cancellationToken);
+    Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, CancellationToken cancellationToken) =>
+        UpdateAsync(name, patch, idempotency: null, cancellationToken);
 
     /// <inheritdoc cref="DeleteAsync(string, IdempotencyStamp?, CancellationToken)"/>
-    Task<KeyspaceChange> DeleteAsync(string name, CancellationToken cancellationToken) => DeleteAsync(name, idempotency: null, cancellationToken);
+    Task<KeyspaceChange> DeleteAsync(string name, CancellationToken cancellationToken) =>
+        DeleteAsync(name, idempotency: null, cancellationToken);
 }
 
 /// <summary>Bounds of keyspaces.</summary>

@@ -1,16 +1,21 @@
 namespace GrainDb.Interfaces.Keyspaces;
 
-/// <summary>The keyspaces as this node knows them. The API needs the family of a keyspace before it can parse a data request.</summary>
+/// <summary>
+/// The keyspaces as this node knows them. The API needs the family of a keyspace before it can parse a data request.
+/// </summary>
 public interface IKeyspaceDirectory
 {
     /// <summary>
-    /// Finds a keyspace in this node's copy of the meta range. If the name is not there, the node fetches the meta range first. For a moment after a keyspace
-    /// was deleted and created again, this can return the old one. That is safe: each store refuses keyspaces of the other family.
+    /// Finds a keyspace in this node's copy of the meta range. If the name is not there, the node fetches the meta
+    /// range first. For a moment after a keyspace was deleted and created again, this can return the old one. That is
+    /// safe: each store refuses keyspaces of the other family.
     /// </summary>
     /// <param name="name">Its name.</param>
     /// <param name="timeout">Limit for the fetch.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <returns>Null when there is none.</returns>
-    /// <exception cref="Errors.GrainDbException">This node does not know the name and could not read the meta range. Nothing was applied.</exception>
+    /// <exception cref="Errors.GrainDbException">
+    /// This node does not know the name and could not read the meta range. Nothing was applied.
+    /// </exception>
     ValueTask<KeyspaceDescriptor?> FindAsync(string name, TimeSpan timeout, CancellationToken cancellationToken);
 }

@@ -7,7 +7,9 @@ namespace GrainDb.Interfaces.Keyspaces;
 /// <summary>The consistency family of a keyspace. It never changes.</summary>
 public enum KeyspaceFamily : byte
 {
-    /// <summary>Each range has a replicated log. Reads and writes are linearizable, and there are transactions.</summary>
+    /// <summary>
+    /// Each range has a replicated log. Reads and writes are linearizable, and there are transactions.
+    /// </summary>
     Strong,
 
     /// <summary>Any replica accepts writes. Version vectors detect conflicts.</summary>
@@ -31,7 +33,9 @@ public sealed record KeyspaceDescriptor
     /// <summary>Lets the catalog choose: 3 replicas, or one on each node of a smaller cluster.</summary>
     public const int DefaultReplicationFactor = 0;
 
-    /// <summary>Name: 1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter. Names with <c>system.</c> are reserved.</summary>
+    /// <summary>
+    /// Name: 1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter. Names with <c>system.</c> are reserved.
+    /// </summary>
     [Id(0)]
     public required string Name { get; init; }
 
@@ -47,7 +51,9 @@ public sealed record KeyspaceDescriptor
     [Id(3)]
     public int Partitions { get; init; } = 1;
 
-    /// <summary>Replicas of each range. In a request, <see cref="DefaultReplicationFactor"/> lets the catalog choose.</summary>
+    /// <summary>
+    /// Replicas of each range. In a request, <see cref="DefaultReplicationFactor"/> lets the catalog choose.
+    /// </summary>
     [Id(4)]
     public int ReplicationFactor { get; init; } = DefaultReplicationFactor;
 
@@ -71,25 +77,31 @@ public sealed record KeyspaceDescriptor
     [Id(9)]
     public bool Sloppy { get; init; }
 
-    /// <summary>Isolation of transactions that name none. A transaction over several keyspaces takes the strictest of their defaults.</summary>
+    /// <summary>
+    /// Isolation of transactions that name none. A transaction over several keyspaces takes the strictest of their
+    /// defaults.
+    /// </summary>
     [Id(10)]
     public IsolationLevel DefaultIsolation { get; init; }
 
     /// <summary>
-    /// When its creation began. All its commits lie above this, so a cursor from below belongs to an earlier keyspace of the same name.
-    /// Zero if a node of an earlier version created or changed it.
+    /// When its creation began. All its commits lie above this, so a cursor from below belongs to an earlier keyspace
+    /// of the same name. Zero if a node of an earlier version created or changed it.
     /// </summary>
     [Id(11)]
     public Timestamp CreatedAt { get; init; }
 
     /// <summary>
-    /// Whether nobody asked for a number of replicas: it then grows to 3 as soon as there are three nodes. False in databases of earlier versions, which do not
-    /// tell a default of 1 from a wish for 1.
+    /// Whether nobody asked for a number of replicas: it then grows to 3 as soon as there are three nodes. False in
+    /// databases of earlier versions, which do not tell a default of 1 from a wish for 1.
     /// </summary>
     [Id(12)]
     public bool HasDefaultReplicationFactor { get; init; }
 
-    /// <summary>The moment of a backup to which it was restored; zero if it was created empty. Its restored versions lie below <see cref="CreatedAt"/>.</summary>
+    /// <summary>
+    /// The moment of a backup to which it was restored; zero if it was created empty. Its restored versions lie below
+    /// <see cref="CreatedAt"/>.
+    /// </summary>
     [Id(13)]
     public Timestamp RestoredTo { get; init; }
 

@@ -8,11 +8,16 @@ public enum Survival : byte
     /// <summary>The loss of a node. All voters are in the home region.</summary>
     Node,
 
-    /// <summary>The loss of any one region. The voters are spread over three regions, and the leader is at home while it can be.</summary>
+    /// <summary>
+    /// The loss of any one region. The voters are spread over three regions, and the leader is at home while it can be.
+    /// </summary>
     Region,
 }
 
-/// <summary>Where the keys of a strong keyspace that begin with a prefix are kept. A rule inherits nothing from its keyspace or from shorter rules.</summary>
+/// <summary>
+/// Where the keys of a strong keyspace that begin with a prefix are kept. A rule inherits nothing from its keyspace or
+/// from shorter rules.
+/// </summary>
 /// <param name="Prefix">Compared as UTF-8; empty for all keys.</param>
 /// <param name="Home">The region whose nodes lead.</param>
 [GenerateSerializer, Immutable, Alias("graindb.home-rule")]
@@ -31,7 +36,9 @@ public sealed record HomeRule([property: Id(0)] string Prefix, [property: Id(1)]
 [GenerateSerializer, Immutable, Alias("graindb.keyspace-regions")]
 public sealed record KeyspaceRegions
 {
-    /// <summary>Of a strong keyspace: the region whose nodes lead the keys that no rule names. Null in an eventual one.</summary>
+    /// <summary>
+    /// Of a strong keyspace: the region whose nodes lead the keys that no rule names. Null in an eventual one.
+    /// </summary>
     [Id(0)]
     public string? Home { get; init; }
 
@@ -47,11 +54,17 @@ public sealed record KeyspaceRegions
     [Id(3)]
     public IReadOnlyList<HomeRule> Rules { get; init; } = [];
 
-    /// <summary>Of an eventual keyspace: the regions that each hold <see cref="KeyspaceDescriptor.ReplicationFactor"/> replicas of every key.</summary>
+    /// <summary>
+    /// Of an eventual keyspace: the regions that each hold <see cref="KeyspaceDescriptor.ReplicationFactor"/> replicas
+    /// of every key.
+    /// </summary>
     [Id(4)]
     public IReadOnlyList<string> Copies { get; init; } = [];
 
-    /// <summary>Of a system keyspace: whether an operator chose its regions. Otherwise the database gives it a reader in every other region.</summary>
+    /// <summary>
+    /// Of a system keyspace: whether an operator chose its regions. Otherwise the database gives it a reader in every
+    /// other region.
+    /// </summary>
     [Id(5)]
     public bool IsPinned { get; init; }
 

@@ -3,14 +3,22 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Interfaces.Nodes;
 
-/// <summary>The ring, the nodes and the ranges, as a node offers them to the API in its process. Failures are <see cref="Errors.GrainDbException"/>.</summary>
+/// <summary>
+/// The ring, the nodes and the ranges, as a node offers them to the API in its process. Failures are
+/// <see cref="Errors.GrainDbException"/>.
+/// </summary>
 public interface IClusterView
 {
     /// <summary>The rings.</summary>
     Task<RingView> GetRingAsync(CancellationToken cancellationToken);
 
     /// <summary>Finds the range and the nodes of a user's key.</summary>
-    Task<KeyLocationView> LocateAsync(string keyspace, ReadOnlyMemory<byte> key, int replicas, CancellationToken cancellationToken);
+    Task<KeyLocationView> LocateAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        int replicas,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Computes how a sample of <paramref name="keys"/> keys is distributed over the nodes.</summary>
     Task<RingDistributionView> GetDistributionAsync(int keys, int replicas, CancellationToken cancellationToken);
@@ -25,21 +33,25 @@ public interface IClusterView
     /// <param name="keyspace">Only ranges of this keyspace; null for all.</param>
     /// <param name="unhealthyOnly">Leave out healthy ranges.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    Task<IReadOnlyList<RangeStatus>> GetRangesAsync(string? keyspace, bool unhealthyOnly, CancellationToken cancellationToken);
+    Task<IReadOnlyList<RangeStatus>> GetRangesAsync(
+        string? keyspace,
+        bool unhealthyOnly,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>One range. Does not activate it.</summary>
     Task<RangeStatus> GetRangeAsync(RangeId range, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Puts a node first in a range's order of preference, and asks the leader to hand over to it. Returns before the leadership moves: the
-    /// leader first answers the requests that it has accepted.
+    /// Puts a node first in a range's order of preference, and asks the leader to hand over to it. Returns before the
+    /// leadership moves: the leader first answers the requests that it has accepted.
     /// </summary>
     /// <param name="range">The range.</param>
     /// <param name="node">A live node with a replica of the range.</param>
     /// <param name="cancellationToken">The caller gave up. The order may have changed already.</param>
     /// <exception cref="Errors.GrainDbException">
-    /// <c>RangeNotFound</c>; <c>InvalidRequest</c>: the node has no replica of the range; <c>Unavailable</c>: it is not live, or the range cannot
-    /// be reached; <c>OutcomeUnknown</c>: the range did not answer in time.
+    /// <c>RangeNotFound</c>; <c>InvalidRequest</c>: the node has no replica of the range; <c>Unavailable</c>: it is not
+    /// live, or the range cannot be reached; <c>OutcomeUnknown</c>: the range did not answer in time.
     /// </exception>
     Task TransferLeaderAsync(RangeId range, string node, CancellationToken cancellationToken);
 
@@ -49,7 +61,9 @@ public interface IClusterView
     /// <param name="cancellationToken">The caller gave up. What has begun is finished.</param>
     /// <returns>The new range.</returns>
     Task<RangeDescriptor> SplitAsync(RangeId range, ReadOnlyMemory<byte>? key, CancellationToken cancellationToken) =>
-        throw new Errors.GrainDbException(Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot split ranges"));
+        throw new Errors.GrainDbException(
+            Errors.Failure.NotApplied(Errors.ErrorCode.Unavailable, "this view cannot split ranges")
+        );
 
     /// <summary>Writes a checkpoint of one range now.</summary>
     Task CheckpointAsync(RangeId range, CancellationToken cancellationToken);
@@ -57,11 +71,18 @@ public interface IClusterView
     /// <summary>Collects garbage of all ranges now instead of at the next scheduled time.</summary>
     Task CollectGarbageAsync(CancellationToken cancellationToken);
 
-    /// <summary>Null when this node is ready: its silo is active, its storage is healthy, and it reaches the meta range. Else why not.</summary>
+    /// <summary>
+    /// Null when this node is ready: its silo is active, its storage is healthy, and it reaches the meta range. Else
+    /// why not.
+    /// </summary>
     Task<string?> GetReadinessAsync(CancellationToken cancellationToken);
 
-    /// <summary>The same. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk is full is ready too.</summary>
-    Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) => GetReadinessAsync(cancellationToken);
+    /// <summary>
+    /// The same. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk is full is ready
+    /// too.
+    /// </summary>
+    Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
+        GetReadinessAsync(cancellationToken);
 
     /// <summary>Completes when the node is ready for the first time.</summary>
     Task WaitUntilReadyAsync(CancellationToken cancellationToken);

@@ -7,22 +7,26 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Nodes;
 
-/// <summary>One node, addressed by its stable name. It is only ever activated on that node: while the node is down, calls fail.</summary>
+/// <summary>
+/// One node, addressed by its stable name. It is only ever activated on that node: while the node is down, calls fail.
+/// </summary>
 [Alias("graindb.node")]
 public interface INodeGrain : IGrainWithStringKey
 {
     /// <summary>
-    /// Creates empty replicas, all or none, and lists them durably in the node's manifest. Keeps those that exist. Nothing else creates
-    /// replicas, so a replica without files is lost, not empty. The node refuses if the planner knew another data directory, if it has
-    /// removed a replica with that id, or if it uses another replica of the range.
+    /// Creates empty replicas, all or none, and lists them durably in the node's manifest. Keeps those that exist.
+    /// Nothing else creates replicas, so a replica without files is lost, not empty. The node refuses if the planner
+    /// knew another data directory, if it has removed a replica with that id, or if it uses another replica of the
+    /// range.
     /// </summary>
     /// <returns>Why it created nothing; null when it has all replicas.</returns>
     [Alias("create-replicas"), ResponseTimeout("00:00:30")]
     Task<Failure?> CreateReplicasAsync(ReplicaCreation creation);
 
     /// <summary>
-    /// Stops a replica and deletes its files. The node remembers its id while the range exists, so that a late request to create it does not bring it back.
-    /// Another replica of the range on this node stays. A replica that has promised a higher epoch refuses, because a newer leader may want to keep it.
+    /// Stops a replica and deletes its files. The node remembers its id while the range exists, so that a late request
+    /// to create it does not bring it back. Another replica of the range on this node stays. A replica that has
+    /// promised a higher epoch refuses, because a newer leader may want to keep it.
     /// </summary>
     /// <param name="range">The range.</param>
     /// <param name="replica">The replica's id.</param>
@@ -32,8 +36,8 @@ public interface INodeGrain : IGrainWithStringKey
     Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch);
 
     /// <summary>
-    /// The first bootstrap node forms the meta range. It asks the other bootstrap nodes for their replicas with this call. A node offers its
-    /// replica, durably, to one caller only, and only if nothing was ever written to it.
+    /// The first bootstrap node forms the meta range. It asks the other bootstrap nodes for their replicas with this
+    /// call. A node offers its replica, durably, to one caller only, and only if nothing was ever written to it.
     /// </summary>
     /// <param name="former">Id of the first bootstrap node's replica.</param>
     [Alias("offer-meta-replica"), ResponseTimeout("00:00:05")]
@@ -43,24 +47,30 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("meta-knowledge"), ResponseTimeout("00:00:02")]
     Task<MetaKnowledge> GetMetaKnowledgeAsync();
 
-    /// <summary>Stops the leaders of these ranges on this node, for good. After it returns, this node acknowledges no more writes to them.</summary>
+    /// <summary>
+    /// Stops the leaders of these ranges on this node, for good. After it returns, this node acknowledges no more
+    /// writes to them.
+    /// </summary>
     [Alias("retire-replicas"), ResponseTimeout("00:00:30")]
     Task RetireReplicasAsync(RangeId[] ranges);
 
     /// <summary>
-    /// Makes this node's retired replicas of strong ranges take no more records and grant no more leases, so that a leader which was not retired serves nothing.
-    /// Returns when the leases that they have granted are over.
+    /// Makes this node's retired replicas of strong ranges take no more records and grant no more leases, so that a
+    /// leader which was not retired serves nothing. Returns when the leases that they have granted are over.
     /// </summary>
     [Alias("freeze-replicas"), ResponseTimeout("00:00:05")]
     Task FreezeReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
 
-    /// <summary>Asks the ranges that this node leads what they know of a transaction. The answer names the ranges that were asked.</summary>
+    /// <summary>
+    /// Asks the ranges that this node leads what they know of a transaction. The answer names the ranges that were
+    /// asked.
+    /// </summary>
     [Alias("find-transaction"), ResponseTimeout("00:00:05")]
     Task<TransactionMemories> FindTransactionAsync(TransactionId transaction);
 
     /// <summary>
-    /// The same for a transaction whose coordinator is lost. A range that knows nothing of it durably refuses it from now on. Once all
-    /// ranges have answered, and none knows it or has it prepared, it can never commit.
+    /// The same for a transaction whose coordinator is lost. A range that knows nothing of it durably refuses it from
+    /// now on. Once all ranges have answered, and none knows it or has it prepared, it can never commit.
     /// </summary>
     [Alias("fence-transaction"), ResponseTimeout("00:00:05")]
     Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction);
@@ -73,17 +83,24 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("runs-saga"), ResponseTimeout("00:00:05")]
     Task<bool> RunsSagaAsync(string id) => throw new NotSupportedException();
 
-    /// <summary>Heartbeats of many leaders. For a replica that is not in memory it answers <see cref="AppendOutcome.Unable"/>, and opens it.</summary>
+    /// <summary>
+    /// Heartbeats of many leaders. For a replica that is not in memory it answers <see cref="AppendOutcome.Unable"/>,
+    /// and opens it.
+    /// </summary>
     /// <param name="heartbeats">At most <see cref="RangeHeartbeat.MaxPerCall"/>.</param>
     /// <returns>One answer for each heartbeat, in the same order.</returns>
     [Alias("heartbeat"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats);
 
-    /// <summary>Stores a hint for a replica of another node. If it cannot, it durably notes that the replica needs a repair.</summary>
+    /// <summary>
+    /// Stores a hint for a replica of another node. If it cannot, it durably notes that the replica needs a repair.
+    /// </summary>
     [Alias("store-hint"), ResponseTimeout("00:00:02")]
     Task<HintAnswer> StoreHintAsync(Hint hint);
 
-    /// <summary>Durably refuses older hints of a partition from now on, and returns how many the node still has.</summary>
+    /// <summary>
+    /// Durably refuses older hints of a partition from now on, and returns how many the node still has.
+    /// </summary>
     [Alias("close-hints"), ResponseTimeout("00:00:10")]
     Task<CloseHintsAnswer> CloseHintsAsync(CloseHintsRequest request);
 
@@ -104,7 +121,10 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("measure"), ResponseTimeout("00:00:05")]
     Task<ReplicaSize[]> MeasureAsync() => Task.FromResult<ReplicaSize[]>([]);
 
-    /// <summary>Tells the snapshots of this node's readers of some ranges. Opens idle ones, and leaves out those without a complete snapshot.</summary>
+    /// <summary>
+    /// Tells the snapshots of this node's readers of some ranges. Opens idle ones, and leaves out those without a
+    /// complete snapshot.
+    /// </summary>
     [Alias("survey-readers"), ResponseTimeout("00:01:00")]
     Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey) => throw new NotSupportedException();
 
@@ -112,12 +132,18 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("survey-loss"), ResponseTimeout("00:01:00")]
     Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => throw new NotSupportedException();
 
-    /// <summary>Refreshes the node's view of the meta range. After it returns, the node acts on every change that was made before the call.</summary>
+    /// <summary>
+    /// Refreshes the node's view of the meta range. After it returns, the node acts on every change that was made
+    /// before the call.
+    /// </summary>
     /// <exception cref="GrainDbException">The node cannot read the meta range.</exception>
     [Alias("refresh-view"), ResponseTimeout("00:00:05")]
     Task RefreshViewAsync() => throw new NotSupportedException();
 
-    /// <summary>Returns the node's copy of the catalog if its view is newer than a version; otherwise null. For nodes of a region that is cut off.</summary>
+    /// <summary>
+    /// Returns the node's copy of the catalog if its view is newer than a version; otherwise null. For nodes of a
+    /// region that is cut off.
+    /// </summary>
     [Alias("copy-catalog"), ResponseTimeout("00:00:02")]
     Task<byte[]?> CopyCatalogAsync(Keys.Timestamp above) => Task.FromResult<byte[]?>(null);
 }

@@ -15,7 +15,9 @@ public sealed record MetaReplicaOffer([property: Id(0)] Guid? Replica, [property
 [GenerateSerializer, Immutable, Alias("graindb.meta-knowledge")]
 public sealed record MetaKnowledge([property: Id(0)] Guid? DatabaseId, [property: Id(1)] RangeDescriptor MetaRange)
 {
-    /// <summary>Version of that descriptor; higher is newer. Zero if the node did not read it from the meta range.</summary>
+    /// <summary>
+    /// Version of that descriptor; higher is newer. Zero if the node did not read it from the meta range.
+    /// </summary>
     [Id(2)]
     public Timestamp AsOf { get; init; }
 
@@ -23,7 +25,10 @@ public sealed record MetaKnowledge([property: Id(0)] Guid? DatabaseId, [property
     [Id(3)]
     public ClockReading? Clock { get; init; }
 
-    /// <summary>At least as high as every timestamp that the node has issued or received. Zero from a node of an earlier version.</summary>
+    /// <summary>
+    /// At least as high as every timestamp that the node has issued or received. Zero from a node of an earlier
+    /// version.
+    /// </summary>
     [Id(4)]
     public Timestamp Newest { get; init; }
 }

@@ -93,4 +93,8 @@ public sealed record NodeReport([property: Id(0)] string Incarnation, [property:
 /// <param name="Keys">Keys with a retained version; null while the replica is not in memory.</param>
 /// <param name="Bytes">About how many bytes a new replica needs of it.</param>
 [GenerateSerializer, Immutable, Alias("graindb.replica-size")]
-public sealed record ReplicaSize([property: Id(0)] Guid Replica, [property: Id(1)] long? Keys, [property: Id(2)] long Bytes);
+public sealed record ReplicaSize(
+    [property: Id(0)] Guid Replica,
+    [property: Id(1)] long? Keys,
+    [property: Id(2)] long Bytes
+);

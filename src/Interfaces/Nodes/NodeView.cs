@@ -23,4 +23,5 @@ public sealed record NodeView(
     string? Http,
     string? Silo,
     int Ranges,
-    int Leads);
+    int Leads
+);

@@ -55,10 +55,20 @@ public enum OperationState : byte
 /// <param name="From">Nodes that give it up.</param>
 /// <param name="To">Nodes that get it.</param>
 /// <param name="Keys">Keys when the operation began; null when they were not known.</param>
-/// <param name="Bytes">Bytes that were expected to move, for all of <paramref name="To"/> together; null when they were not known.</param>
+/// <param name="Bytes">
+/// Bytes that were expected to move, for all of <paramref name="To"/> together; null when they were not known.
+/// </param>
 /// <param name="Moved">Bytes that were sent; null while it runs.</param>
 /// <param name="State">How far it has come.</param>
-public sealed record MoveView(long Range, IReadOnlyList<string> From, IReadOnlyList<string> To, long? Keys, long? Bytes, long? Moved, OperationState State);
+public sealed record MoveView(
+    long Range,
+    IReadOnlyList<string> From,
+    IReadOnlyList<string> To,
+    long? Keys,
+    long? Bytes,
+    long? Moved,
+    OperationState State
+);
 
 /// <summary>Ranges that change their nodes, as one piece of work. It goes on whichever node dies.</summary>
 /// <param name="Id">Its id.</param>
@@ -83,13 +93,19 @@ public sealed record OperationView(
     IReadOnlyList<MoveView> Moves,
     long ForecastBytes,
     long MovedBytes,
-    string? WaitingFor)
+    string? WaitingFor
+)
 {
-    /// <summary>About how long the moves that are not done still take, if clients do not slow them down; null when it has ended, or waits for something.</summary>
+    /// <summary>
+    /// About how long the moves that are not done still take, if clients do not slow them down; null when it has ended,
+    /// or waits for something.
+    /// </summary>
     public double? SecondsLeft { get; init; }
 
     /// <summary>What a forced failover leaves undone; null for other operations.</summary>
-    [System.Text.Json.Serialization.JsonIgnore(Condition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull)]
+    [System.Text.Json.Serialization.JsonIgnore(
+        Condition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull
+    )]
     public IReadOnlyList<string>? Warnings { get; init; }
 
     /// <summary>The id of the operation that shows the split from which a range came.</summary>
@@ -106,22 +122,37 @@ public interface IClusterTopology
     Task<OperationView> SetWeightAsync(string node, double weight, CancellationToken cancellationToken);
 
     /// <summary>Moves everything away from a node, which stays up.</summary>
-    /// <exception cref="Errors.GrainDbException"><c>WouldLoseReplicas</c>: too few other nodes could hold its ranges.</exception>
+    /// <exception cref="Errors.GrainDbException">
+    /// <c>WouldLoseReplicas</c>: too few other nodes could hold its ranges.
+    /// </exception>
     Task<OperationView> DrainAsync(string node, CancellationToken cancellationToken);
 
     /// <summary>Lets a node that was drained, or is being drained, take its share again.</summary>
     Task<OperationView> ActivateAsync(string node, CancellationToken cancellationToken);
 
-    /// <summary>Drains a node and removes it from the cluster: its process can then be stopped for good, and its name is free.</summary>
-    /// <exception cref="Errors.GrainDbException"><c>WouldLoseReplicas</c>: too few other nodes could hold its ranges.</exception>
+    /// <summary>
+    /// Drains a node and removes it from the cluster: its process can then be stopped for good, and its name is free.
+    /// </summary>
+    /// <exception cref="Errors.GrainDbException">
+    /// <c>WouldLoseReplicas</c>: too few other nodes could hold its ranges.
+    /// </exception>
     Task<OperationView> DecommissionAsync(string node, CancellationToken cancellationToken);
 
     /// <summary>Carries out a plan that was made in the last hour.</summary>
-    /// <exception cref="Errors.GrainDbException"><c>PlanNotFound</c>; <c>PlanOutdated</c>: the cluster changed since it was made.</exception>
+    /// <exception cref="Errors.GrainDbException">
+    /// <c>PlanNotFound</c>; <c>PlanOutdated</c>: the cluster changed since it was made.
+    /// </exception>
     Task<OperationView> CommitPlanAsync(string plan, CancellationToken cancellationToken);
 
-    /// <summary>Tells what a change of a keyspace's regions would move and cost. Changes nothing, and fails where the change would.</summary>
-    Task<Keyspaces.KeyspacePlan> PlanKeyspaceAsync(string keyspace, Keyspaces.KeyspacePatch patch, CancellationToken cancellationToken) => throw new NotSupportedException();
+    /// <summary>
+    /// Tells what a change of a keyspace's regions would move and cost. Changes nothing, and fails where the change
+    /// would.
+    /// </summary>
+    Task<Keyspaces.KeyspacePlan> PlanKeyspaceAsync(
+        string keyspace,
+        Keyspaces.KeyspacePatch patch,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
     /// <summary>Operations, the newest first: those that run, and the last that ended.</summary>
     Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken);
@@ -129,7 +160,10 @@ public interface IClusterTopology
     /// <summary>One operation; null when there is none, or it ended long ago.</summary>
     Task<OperationView?> GetOperationAsync(string id, CancellationToken cancellationToken);
 
-    /// <summary>Stops an operation. Ranges that have moved stay where they are, and so do the others, but for those on nodes that leave or are lost.</summary>
+    /// <summary>
+    /// Stops an operation. Ranges that have moved stay where they are, and so do the others, but for those on nodes
+    /// that leave or are lost.
+    /// </summary>
     /// <returns>The operation as it is then; null when there is none.</returns>
     Task<OperationView?> CancelAsync(string id, CancellationToken cancellationToken);
 

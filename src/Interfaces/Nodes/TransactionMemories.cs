@@ -8,7 +8,11 @@ namespace GrainDb.Interfaces.Nodes;
 /// <param name="IsAborted">Whether one of them knows that it aborted.</param>
 /// <param name="Asked">The ranges that answered. Each had a leader with a valid lease.</param>
 [GenerateSerializer, Immutable, Alias("graindb.transaction-memories")]
-public sealed record TransactionMemories([property: Id(0)] Timestamp Commit, [property: Id(1)] bool IsAborted, [property: Id(2)] RangeId[] Asked)
+public sealed record TransactionMemories(
+    [property: Id(0)] Timestamp Commit,
+    [property: Id(1)] bool IsAborted,
+    [property: Id(2)] RangeId[] Asked
+)
 {
     /// <summary>Whether it is prepared in one of them and will be decided.</summary>
     [Id(3)]

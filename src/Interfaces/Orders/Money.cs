@@ -11,7 +11,8 @@ public readonly record struct Money([property: Id(0)] long Hundredths)
     public const long MaxHundredths = 1_000_000_000_000_000;
 
     /// <summary>Describes how to write an amount.</summary>
-    public const string Syntax = "a decimal number with at most two decimal places, like 9.90, from 0 to 10000000000000";
+    public const string Syntax =
+        "a decimal number with at most two decimal places, like 9.90, from 0 to 10000000000000";
 
     /// <summary>Reads a decimal number with at most two decimal places.</summary>
     public static bool TryParse(string? text, out Money money)
@@ -22,9 +23,15 @@ public readonly record struct Money([property: Id(0)] long Hundredths)
         var point = text.IndexOf('.', StringComparison.Ordinal);
         var whole = point < 0 ? text : text[..point];
         var fraction = point < 0 ? "" : text[(point + 1)..];
-        if (whole.Length == 0 || (point >= 0 && fraction.Length is 0 or > 2) || !whole.All(char.IsAsciiDigit) || !fraction.All(char.IsAsciiDigit))
+        if (
+            whole.Length == 0
+            || (point >= 0 && fraction.Length is 0 or > 2)
+            || !whole.All(char.IsAsciiDigit)
+            || !fraction.All(char.IsAsciiDigit)
+        )
             return false;
-        var hundredths = (Int128.Parse(whole, NumberStyles.None, CultureInfo.InvariantCulture) * 100)
+        var hundredths =
+            (Int128.Parse(whole, NumberStyles.None, CultureInfo.InvariantCulture) * 100)
             + int.Parse(fraction.PadRight(2, '0'), NumberStyles.None, CultureInfo.InvariantCulture);
         if (hundredths > MaxHundredths)
             return false;
@@ -33,5 +40,6 @@ public readonly record struct Money([property: Id(0)] long Hundredths)
     }
 
     /// <summary>With two decimal places: <c>9.90</c>.</summary>
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Hundredths / 100}.{Hundredths % 100:00}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Hundredths / 100}.{Hundredths % 100:00}");
 }

@@ -2,12 +2,17 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Interfaces.Ranges;
 
-/// <summary>The meta range's row for one range. The interval is over routing keys (<see cref="Keyspaces.KeyspacePartitioning"/>).</summary>
+/// <summary>
+/// The meta range's row for one range. The interval is over routing keys
+/// (<see cref="Keyspaces.KeyspacePartitioning"/>).
+/// </summary>
 /// <param name="Id">The range.</param>
 /// <param name="Keyspace">The keyspace that it belongs to.</param>
 /// <param name="Start">Inclusive; empty for the first range.</param>
 /// <param name="End">Exclusive; null for the last range.</param>
-/// <param name="Generation">Grows when requests routed by the old descriptor would be wrong. A new order of preference does not change it.</param>
+/// <param name="Generation">
+/// Grows when requests routed by the old descriptor would be wrong. A new order of preference does not change it.
+/// </param>
 /// <param name="Replicas">In order of preference: the replica on the first live node should lead.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-descriptor")]
 public sealed record RangeDescriptor(
@@ -16,16 +21,20 @@ public sealed record RangeDescriptor(
     [property: Id(2)] byte[] Start,
     [property: Id(3)] byte[]? End,
     [property: Id(5)] long Generation,
-    [property: Id(6)] ReplicaDescriptor[] Replicas)
+    [property: Id(6)] ReplicaDescriptor[] Replicas
+)
 {
     /// <summary>
-    /// Of an eventual partition that has moved: the nodes that coordinate its repeatable writes. A key keeps its place in this list, so only the keys of a node that left have
-    /// another coordinator. Null: all nodes, by name.
+    /// Of an eventual partition that has moved: the nodes that coordinate its repeatable writes. A key keeps its place
+    /// in this list, so only the keys of a node that left have another coordinator. Null: all nodes, by name.
     /// </summary>
     [Id(7)]
     public string[]? Coordinators { get; init; }
 
-    /// <summary>Of a strong range: replicas in other regions that follow the log and never vote. They are not among <see cref="Replicas"/>. Null for none.</summary>
+    /// <summary>
+    /// Of a strong range: replicas in other regions that follow the log and never vote. They are not among
+    /// <see cref="Replicas"/>. Null for none.
+    /// </summary>
     [Id(8)]
     public ReplicaDescriptor[]? Readers { get; init; }
 
@@ -39,7 +48,8 @@ public sealed record RangeDescriptor(
     public IEnumerable<ReplicaDescriptor> AllReplicas => Readers is null ? Replicas : Replicas.Concat(Readers);
 
     /// <summary>The reader on a node; null when it has none.</summary>
-    public ReplicaDescriptor? ReaderOn(string node) => Readers is null ? null : Array.Find(Readers, reader => reader.Node == node);
+    public ReplicaDescriptor? ReaderOn(string node) =>
+        Readers is null ? null : Array.Find(Readers, reader => reader.Node == node);
 
     /// <summary>Whether the routing key lies in the interval.</summary>
     public bool Contains(ReadOnlySpan<byte> routingKey) =>
@@ -47,5 +57,8 @@ public sealed record RangeDescriptor(
 
     /// <summary>What of an interval lies here; it may be empty. A null end is none.</summary>
     public (byte[] Start, byte[]? End) Cut(byte[] start, byte[]? end) =>
-        (start.AsSpan().SequenceCompareTo(Start) < 0 ? Start : start, End is not null && (end is null || end.AsSpan().SequenceCompareTo(End) > 0) ? End : end);
+        (
+            start.AsSpan().SequenceCompareTo(Start) < 0 ? Start : start,
+            End is not null && (end is null || end.AsSpan().SequenceCompareTo(End) > 0) ? End : end
+        );
 }

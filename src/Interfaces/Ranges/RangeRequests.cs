@@ -13,7 +13,10 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     [Id(2)]
     public WriteLevel Level { get; init; }
 
-    /// <summary>Levels above <see cref="WriteLevel.Quorum"/>: how long after its arrival the request waits for replicas beyond the quorum.</summary>
+    /// <summary>
+    /// Levels above <see cref="WriteLevel.Quorum"/>: how long after its arrival the request waits for replicas beyond
+    /// the quorum.
+    /// </summary>
     [Id(3)]
     public TimeSpan Patience { get; init; }
 
@@ -21,7 +24,9 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     [Id(4)]
     public IdempotencyStamp? Idempotency { get; init; }
 
-    /// <summary>Logged with the write, so that it can be repeated; none until all nodes can read such a record.</summary>
+    /// <summary>
+    /// Logged with the write, so that it can be repeated; none until all nodes can read such a record.
+    /// </summary>
     [Id(5)]
     public WriteId Id { get; init; }
 
@@ -39,7 +44,11 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
 /// <param name="AsOf">Snapshot; zero for now, linearizable.</param>
 /// <param name="Generation">Generation of the range descriptor that the caller used.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-read")]
-public sealed record RangeRead([property: Id(0)] ReadOnlyMemory<byte> Key, [property: Id(1)] Timestamp AsOf, [property: Id(2)] long Generation)
+public sealed record RangeRead(
+    [property: Id(0)] ReadOnlyMemory<byte> Key,
+    [property: Id(1)] Timestamp AsOf,
+    [property: Id(2)] long Generation
+)
 {
     /// <summary>What it must see. Only followers check this.</summary>
     [Id(3)]
@@ -70,7 +79,8 @@ public sealed record RangeScan(
     [property: Id(5)] bool KeysOnly,
     [property: Id(6)] int MaxBytes,
     [property: Id(7)] KeyInterval? Filter,
-    [property: Id(8)] long Generation)
+    [property: Id(8)] long Generation
+)
 {
     /// <summary>What it must see. Only followers check this.</summary>
     [Id(9)]
@@ -80,7 +90,10 @@ public sealed record RangeScan(
     [Id(10)]
     public TransactionReader? Reader { get; init; }
 
-    /// <summary>Whether a replica whose state ends before <see cref="AsOf"/> may read its newest snapshot instead, if that meets <see cref="Consistency"/>.</summary>
+    /// <summary>
+    /// Whether a replica whose state ends before <see cref="AsOf"/> may read its newest snapshot instead, if that meets
+    /// <see cref="Consistency"/>.
+    /// </summary>
     [Id(11)]
     public bool MayReadEarlier { get; init; }
 }
@@ -89,10 +102,14 @@ public sealed record RangeScan(
 /// <param name="Start">Inclusive; empty for none.</param>
 /// <param name="End">Exclusive; null for none.</param>
 [GenerateSerializer, Immutable, Alias("graindb.key-interval")]
-public sealed record KeyInterval([property: Id(0)] ReadOnlyMemory<byte> Start, [property: Id(1)] ReadOnlyMemory<byte>? End)
+public sealed record KeyInterval(
+    [property: Id(0)] ReadOnlyMemory<byte> Start,
+    [property: Id(1)] ReadOnlyMemory<byte>? End
+)
 {
     /// <summary>Whether a key lies in it.</summary>
-    public bool Contains(ReadOnlySpan<byte> key) => key.SequenceCompareTo(Start.Span) >= 0 && (End is not { } end || key.SequenceCompareTo(end.Span) < 0);
+    public bool Contains(ReadOnlySpan<byte> key) =>
+        key.SequenceCompareTo(Start.Span) >= 0 && (End is not { } end || key.SequenceCompareTo(end.Span) < 0);
 }
 
 /// <summary>A request for retained versions of one routing key, newest first.</summary>

@@ -18,7 +18,8 @@ public sealed record ReplicaStatus(
     [property: Id(2)] ReplicaState State,
     [property: Id(3)] Lsn Lsn,
     [property: Id(4)] long Lag,
-    [property: Id(5)] string? Detail)
+    [property: Id(5)] string? Detail
+)
 {
     /// <summary>Its id; null when it is not known.</summary>
     [Id(6)]
@@ -69,11 +70,15 @@ public sealed record RangeStatus
     [Id(7)]
     public Timestamp GcThreshold { get; init; }
 
-    /// <summary>The voters by the leader's log, else by the log of the replica with the highest epoch; null when not known.</summary>
+    /// <summary>
+    /// The voters by the leader's log, else by the log of the replica with the highest epoch; null when not known.
+    /// </summary>
     [Id(8)]
     public RangeConfiguration? Configuration { get; init; }
 
-    /// <summary>The family of its keyspace. Partitions of eventual keyspaces have no leader, epoch, GC threshold or voters.</summary>
+    /// <summary>
+    /// The family of its keyspace. Partitions of eventual keyspaces have no leader, epoch, GC threshold or voters.
+    /// </summary>
     [Id(9)]
     public Keyspaces.KeyspaceFamily Family { get; init; }
 
@@ -85,11 +90,15 @@ public sealed record RangeStatus
     [Id(11)]
     public double HotKeyShare { get; init; }
 
-    /// <summary>In a list of ranges: whether its keyspace asks for fewer than three replicas, though there are three nodes.</summary>
+    /// <summary>
+    /// In a list of ranges: whether its keyspace asks for fewer than three replicas, though there are three nodes.
+    /// </summary>
     [Id(12)]
     public bool HasFewReplicas { get; init; }
 
-    /// <summary>The oldest transactions that have been prepared for more than a second; null if there are none.</summary>
+    /// <summary>
+    /// The oldest transactions that have been prepared for more than a second; null if there are none.
+    /// </summary>
     [Id(20)]
     public UndecidedTransaction[]? Undecided { get; init; }
 }

@@ -14,9 +14,18 @@ public interface IFailover
     /// <summary>Tells what a forced failover would lose. Changes nothing.</summary>
     Task<FailoverPreview> PreviewAsync(FailoverRequest request, CancellationToken cancellationToken);
 
-    /// <summary>Replaces each range by a successor, which begins with a reader's state at a timestamp. Later writes are lost.</summary>
-    /// <exception cref="Errors.GrainDbException"><c>PlanOutdated</c>: a range that should have a reader cannot serve the timestamp, and the request does not leave it out.</exception>
-    Task<OperationView> ForceAsync(FailoverRequest request, Timestamp acceptLossAfter, CancellationToken cancellationToken);
+    /// <summary>
+    /// Replaces each range by a successor, which begins with a reader's state at a timestamp. Later writes are lost.
+    /// </summary>
+    /// <exception cref="Errors.GrainDbException">
+    /// <c>PlanOutdated</c>: a range that should have a reader cannot serve the timestamp, and the request does not
+    /// leave it out.
+    /// </exception>
+    Task<OperationView> ForceAsync(
+        FailoverRequest request,
+        Timestamp acceptLossAfter,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Lists the writes that forced failovers took from a keyspace, newest first.</summary>
     /// <param name="keyspace">Its name.</param>
@@ -24,7 +33,13 @@ public interface IFailover
     /// <param name="limit">The most writes; at least 1.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    Task<LostWritePage> ListLostAsync(string keyspace, ReadOnlyMemory<byte> after, int limit, TimeSpan timeout, CancellationToken cancellationToken);
+    Task<LostWritePage> ListLostAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }
 
 /// <summary>Which ranges change their home.</summary>
@@ -33,7 +48,9 @@ public interface IFailover
 /// <param name="Keyspace">Only the ranges of this keyspace; null for all.</param>
 public sealed record FailoverRequest(string Region, string To, string? Keyspace)
 {
-    /// <summary>Ids of ranges that a forced failover leaves out, whether or not their readers answer; null for none.</summary>
+    /// <summary>
+    /// Ids of ranges that a forced failover leaves out, whether or not their readers answer; null for none.
+    /// </summary>
     public IReadOnlyList<long>? LeaveOut { get; init; }
 }
 
@@ -52,7 +69,8 @@ public sealed record FailoverPreview(
     IReadOnlyList<LostKey> Lost,
     IReadOnlyList<TornTransaction> TornTransactions,
     IReadOnlyList<RangeDescriptor> WithoutReader,
-    IReadOnlyList<string> Warnings);
+    IReadOnlyList<string> Warnings
+);
 
 /// <summary>A keyspace in a forced failover.</summary>
 /// <param name="Name">Its name.</param>
@@ -71,7 +89,13 @@ public sealed record TornTransaction(TransactionId Id, IReadOnlyList<string> Key
 /// <param name="Deleted">Whether it deleted the key.</param>
 /// <param name="ContentType">Its media type; empty for none.</param>
 /// <param name="Value">Its bytes; empty for a deletion.</param>
-public sealed record LostWrite(ReadOnlyMemory<byte> Key, Timestamp Version, bool Deleted, string ContentType, ReadOnlyMemory<byte> Value)
+public sealed record LostWrite(
+    ReadOnlyMemory<byte> Key,
+    Timestamp Version,
+    bool Deleted,
+    string ContentType,
+    ReadOnlyMemory<byte> Value
+)
 {
     /// <summary>The transaction that wrote it; none for a write outside a transaction.</summary>
     public TransactionId Transaction { get; init; }

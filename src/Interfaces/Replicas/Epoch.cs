@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace GrainDb.Interfaces.Replicas;
 
-/// <summary>The number of a leadership over one range. It only grows, and replicas refuse requests of lower epochs.</summary>
+/// <summary>
+/// The number of a leadership over one range. It only grows, and replicas refuse requests of lower epochs.
+/// </summary>
 /// <param name="Value">The number.</param>
 [GenerateSerializer, Immutable, Alias("graindb.epoch")]
 public readonly record struct Epoch([property: Id(0)] ulong Value) : IComparable<Epoch>

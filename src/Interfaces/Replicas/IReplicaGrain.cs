@@ -4,8 +4,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Interfaces.Replicas;
 
 /// <summary>
-/// One replica, addressed by <c>range@node</c>. It is only ever activated on that node: while the node is down, calls fail. A call that
-/// times out may have taken effect. Every call can be repeated.
+/// One replica, addressed by <c>range@node</c>. It is only ever activated on that node: while the node is down, calls
+/// fail. A call that times out may have taken effect. Every call can be repeated.
 /// </summary>
 [Alias("graindb.replica-grain")]
 public interface IReplicaGrain : IGrainWithStringKey
@@ -14,7 +14,9 @@ public interface IReplicaGrain : IGrainWithStringKey
     [Alias("promise"), ResponseTimeout("00:00:01")]
     Task<PromiseAnswer> PromiseAsync(PromiseRequest request);
 
-    /// <summary>Appends records, or, without records, renews the lease. The replica stores them durably before it answers.</summary>
+    /// <summary>
+    /// Appends records, or, without records, renews the lease. The replica stores them durably before it answers.
+    /// </summary>
     [Alias("append"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer> AppendAsync(AppendRequest request);
 

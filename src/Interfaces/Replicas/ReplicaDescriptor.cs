@@ -1,11 +1,13 @@
 namespace GrainDb.Interfaces.Replicas;
 
 /// <summary>
-/// One replica of a range: a node, and an id that is never reused. If a replica is removed or lost with its disk, its successor gets a
-/// new id. So the successor never answers for promises and acknowledgements that it does not have.
+/// One replica of a range: a node, and an id that is never reused. If a replica is removed or lost with its disk, its
+/// successor gets a new id. So the successor never answers for promises and acknowledgements that it does not have.
 /// </summary>
 /// <param name="Node">The node's stable name.</param>
-/// <param name="Id">Random, chosen when the replica is planned. Its files have it as incarnation in their headers.</param>
+/// <param name="Id">
+/// Random, chosen when the replica is planned. Its files have it as incarnation in their headers.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.replica")]
 public sealed record ReplicaDescriptor([property: Id(0)] string Node, [property: Id(1)] Guid Id)
 {
@@ -14,12 +16,18 @@ public sealed record ReplicaDescriptor([property: Id(0)] string Node, [property:
 }
 
 /// <summary>
-/// The voters of a range's log. A replica uses it as soon as it has appended its record, and goes back to the one before when it truncates that record.
+/// The voters of a range's log. A replica uses it as soon as it has appended its record, and goes back to the one
+/// before when it truncates that record.
 /// </summary>
 /// <param name="Voters">The voters; in a joint configuration the new ones.</param>
-/// <param name="Outgoing">In a joint configuration the old voters: promises and commits then need a majority of both sets. Empty otherwise.</param>
+/// <param name="Outgoing">
+/// In a joint configuration the old voters: promises and commits then need a majority of both sets. Empty otherwise.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.range-configuration")]
-public sealed record RangeConfiguration([property: Id(0)] ReplicaDescriptor[] Voters, [property: Id(1)] ReplicaDescriptor[] Outgoing)
+public sealed record RangeConfiguration(
+    [property: Id(0)] ReplicaDescriptor[] Voters,
+    [property: Id(1)] ReplicaDescriptor[] Outgoing
+)
 {
     /// <summary>For a replica that does not know the voters yet. It follows and cannot campaign.</summary>
     public static readonly RangeConfiguration Unknown = new([], []);
@@ -31,24 +39,30 @@ public sealed record RangeConfiguration([property: Id(0)] ReplicaDescriptor[] Vo
     public IEnumerable<ReplicaDescriptor> Members => Voters.Union(Outgoing);
 
     /// <summary>Whether the replica votes.</summary>
-    public bool Contains(Guid replica) => Voters.Any(voter => voter.Id == replica) || Outgoing.Any(voter => voter.Id == replica);
+    public bool Contains(Guid replica) =>
+        Voters.Any(voter => voter.Id == replica) || Outgoing.Any(voter => voter.Id == replica);
 
     /// <inheritdoc/>
     public bool Equals(RangeConfiguration? other) =>
-        other is not null && Voters.AsSpan().SequenceEqual(other.Voters) && Outgoing.AsSpan().SequenceEqual(other.Outgoing);
+        other is not null
+        && Voters.AsSpan().SequenceEqual(other.Voters)
+        && Outgoing.AsSpan().SequenceEqual(other.Outgoing);
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Voters.Length, Outgoing.Length, Voters.FirstOrDefault());
 
     /// <summary>The replicas.</summary>
     public override string ToString() =>
-        IsJoint ? $"[{string.Join<ReplicaDescriptor>(", ", Outgoing)}] → [{string.Join<ReplicaDescriptor>(", ", Voters)}]" : $"[{string.Join<ReplicaDescriptor>(", ", Voters)}]";
-
+        IsJoint
+            ? $"[{string.Join<ReplicaDescriptor>(", ", Outgoing)}] → [{string.Join<ReplicaDescriptor>(", ", Voters)}]"
+            : $"[{string.Join<ReplicaDescriptor>(", ", Voters)}]";
 }
 
 /// <summary>A candidate for leadership: one activation on a node.</summary>
 /// <param name="Node">The node's stable name.</param>
-/// <param name="Nonce">Random for each activation, so that replicas tell a restarted or second activation from the first.</param>
+/// <param name="Nonce">
+/// Random for each activation, so that replicas tell a restarted or second activation from the first.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.candidate")]
 public sealed record Candidate([property: Id(0)] string Node, [property: Id(1)] Guid Nonce)
 {

@@ -72,7 +72,9 @@ public sealed record PromiseAnswer
     [Id(3)]
     public Lsn CommitLsn { get; init; }
 
-    /// <summary>Granted: the largest timestamp at which a leader may have served reads under a lease from this replica.</summary>
+    /// <summary>
+    /// Granted: the largest timestamp at which a leader may have served reads under a lease from this replica.
+    /// </summary>
     [Id(4)]
     public Timestamp MaxLeaseTimestamp { get; init; }
 
@@ -84,7 +86,10 @@ public sealed record PromiseAnswer
     [Id(6)]
     public Epoch PromisedEpoch { get; init; }
 
-    /// <summary><see cref="PromiseOutcome.LeaseRunning"/> and <see cref="PromiseOutcome.Restarted"/>: time until the lease expires.</summary>
+    /// <summary>
+    /// <see cref="PromiseOutcome.LeaseRunning"/> and <see cref="PromiseOutcome.Restarted"/>: time until the lease
+    /// expires.
+    /// </summary>
     [Id(7)]
     public TimeSpan LeaseRemaining { get; init; }
 
@@ -125,7 +130,9 @@ public sealed record AppendRequest
     [Id(6)]
     public Lsn CommitLsn { get; init; }
 
-    /// <summary>The closed timestamp: once the replica has applied this append, no commit at or below it can still appear.</summary>
+    /// <summary>
+    /// The closed timestamp: once the replica has applied this append, no commit at or below it can still appear.
+    /// </summary>
     [Id(7)]
     public Timestamp Closed { get; init; }
 
@@ -137,15 +144,23 @@ public sealed record AppendRequest
     [Id(9)]
     public Timestamp Clock { get; init; }
 
-    /// <summary>A recovering replica can vote again once it has all records up to here. Zero until the leader has confirmed its epoch.</summary>
+    /// <summary>
+    /// A recovering replica can vote again once it has all records up to here. Zero until the leader has confirmed its
+    /// epoch.
+    /// </summary>
     [Id(10)]
     public Lsn RejoinLsn { get; init; }
 
-    /// <summary>The id of the recovery that <see cref="RejoinLsn"/> ends, from <see cref="AppendAnswer.Recovery"/>.</summary>
+    /// <summary>
+    /// The id of the recovery that <see cref="RejoinLsn"/> ends, from <see cref="AppendAnswer.Recovery"/>.
+    /// </summary>
     [Id(11)]
     public Guid Recovery { get; init; }
 
-    /// <summary>Whether the replica's log lacks records that it acknowledged to this leader. A member then durably gives up its vote and recovers.</summary>
+    /// <summary>
+    /// Whether the replica's log lacks records that it acknowledged to this leader. A member then durably gives up its
+    /// vote and recovers.
+    /// </summary>
     [Id(12)]
     public bool HasForgotten { get; init; }
 }
@@ -153,19 +168,31 @@ public sealed record AppendRequest
 /// <summary>The outcome of an append.</summary>
 public enum AppendOutcome : byte
 {
-    /// <summary>Everything up to <see cref="AppendAnswer.DurableLsn"/> is durable and equals the leader's log.</summary>
+    /// <summary>
+    /// Everything up to <see cref="AppendAnswer.DurableLsn"/> is durable and equals the leader's log.
+    /// </summary>
     Accepted,
 
-    /// <summary>The replica has promised a higher epoch, or this one was released, so the sender no longer leads.</summary>
+    /// <summary>
+    /// The replica has promised a higher epoch, or this one was released, so the sender no longer leads.
+    /// </summary>
     Refused,
 
-    /// <summary>The log ends before <see cref="AppendRequest.PrevLsn"/>. Send from <see cref="AppendAnswer.NextLsn"/>.</summary>
+    /// <summary>
+    /// The log ends before <see cref="AppendRequest.PrevLsn"/>. Send from <see cref="AppendAnswer.NextLsn"/>.
+    /// </summary>
     Gap,
 
-    /// <summary>The record at <see cref="AppendRequest.PrevLsn"/> differs. Send from <see cref="AppendAnswer.NextLsn"/> or lower.</summary>
+    /// <summary>
+    /// The record at <see cref="AppendRequest.PrevLsn"/> differs. Send from <see cref="AppendAnswer.NextLsn"/> or
+    /// lower.
+    /// </summary>
     Conflict,
 
-    /// <summary>Accepted, but the acknowledgement does not count until the replica has all records up to <see cref="AppendRequest.RejoinLsn"/>.</summary>
+    /// <summary>
+    /// Accepted, but the acknowledgement does not count until the replica has all records up to
+    /// <see cref="AppendRequest.RejoinLsn"/>.
+    /// </summary>
     Recovering,
 
     /// <summary>It cannot write now (disk full), or the sender's clock is too far ahead. Try again later.</summary>
@@ -183,7 +210,9 @@ public sealed record AppendAnswer
     [Id(0)]
     public required AppendOutcome Outcome { get; init; }
 
-    /// <summary><see cref="AppendRequest.PrevLsn"/> plus this append's records. The replica has not compared later records.</summary>
+    /// <summary>
+    /// <see cref="AppendRequest.PrevLsn"/> plus this append's records. The replica has not compared later records.
+    /// </summary>
     [Id(1)]
     public Lsn DurableLsn { get; init; }
 
@@ -207,14 +236,19 @@ public sealed record AppendAnswer
     [Id(6)]
     public string? Detail { get; init; }
 
-    /// <summary><see cref="AppendOutcome.Recovering"/>: the id of the recovery, so that a late message about an earlier one does not end it.</summary>
+    /// <summary>
+    /// <see cref="AppendOutcome.Recovering"/>: the id of the recovery, so that a late message about an earlier one does
+    /// not end it.
+    /// </summary>
     [Id(7)]
     public Guid Recovery { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>
 /// <param name="Replica">Id of the intended replica.</param>
-/// <param name="Epoch">The candidate's epoch. The replica answers only while this is the highest epoch that it has promised.</param>
+/// <param name="Epoch">
+/// The candidate's epoch. The replica answers only while this is the highest epoch that it has promised.
+/// </param>
 /// <param name="Candidate">The candidate. The replica answers only the one that has its promise.</param>
 /// <param name="From">First record wanted.</param>
 /// <param name="MaxBytes">Size limit of the answer. It has at least one record all the same.</param>
@@ -224,7 +258,8 @@ public sealed record FetchRequest(
     [property: Id(1)] Epoch Epoch,
     [property: Id(2)] Candidate Candidate,
     [property: Id(3)] Lsn From,
-    [property: Id(4)] int MaxBytes);
+    [property: Id(4)] int MaxBytes
+);
 
 /// <summary>Answer to <see cref="FetchRequest"/>.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.fetch-answer")]
@@ -234,7 +269,9 @@ public sealed record FetchAnswer
     [Id(0)]
     public required bool IsServed { get; init; }
 
-    /// <summary>Encoded records from <see cref="FetchRequest.From"/> on; empty at the end of the log, or if they were truncated.</summary>
+    /// <summary>
+    /// Encoded records from <see cref="FetchRequest.From"/> on; empty at the end of the log, or if they were truncated.
+    /// </summary>
     [Id(1)]
     public ReadOnlyMemory<byte> Records { get; init; }
 
@@ -242,7 +279,10 @@ public sealed record FetchAnswer
     [Id(2)]
     public Epoch PrevEpoch { get; init; }
 
-    /// <summary>Whether the log begins after <see cref="FetchRequest.From"/>. The candidate is then too far behind and must let another node lead.</summary>
+    /// <summary>
+    /// Whether the log begins after <see cref="FetchRequest.From"/>. The candidate is then too far behind and must let
+    /// another node lead.
+    /// </summary>
     [Id(3)]
     public bool IsTruncated { get; init; }
 }
@@ -298,19 +338,31 @@ public sealed record SnapshotChunk
 
 /// <summary>Answer to <see cref="SnapshotChunk"/>.</summary>
 /// <param name="Outcome">Accepted, Refused, Unable or UnknownReplica.</param>
-/// <param name="NextIndex">The next block that the replica needs; the number of blocks once it has installed all durably.</param>
+/// <param name="NextIndex">
+/// The next block that the replica needs; the number of blocks once it has installed all durably.
+/// </param>
 /// <param name="PromisedEpoch">The highest epoch that it has promised.</param>
 [GenerateSerializer, Immutable, Alias("graindb.snapshot-answer")]
-public sealed record SnapshotAnswer([property: Id(0)] AppendOutcome Outcome, [property: Id(1)] int NextIndex, [property: Id(2)] Epoch PromisedEpoch);
+public sealed record SnapshotAnswer(
+    [property: Id(0)] AppendOutcome Outcome,
+    [property: Id(1)] int NextIndex,
+    [property: Id(2)] Epoch PromisedEpoch
+);
 
 /// <summary>A leader stops, so its lease ends now. The replica ignores this if it has promised another epoch.</summary>
 /// <param name="Replica">Id of the intended replica.</param>
 /// <param name="Epoch">The leader's epoch.</param>
 /// <param name="LowWater">The largest timestamp that the leader served or wrote.</param>
 [GenerateSerializer, Immutable, Alias("graindb.release")]
-public sealed record ReleaseNotice([property: Id(0)] Guid Replica, [property: Id(1)] Epoch Epoch, [property: Id(2)] Timestamp LowWater)
+public sealed record ReleaseNotice(
+    [property: Id(0)] Guid Replica,
+    [property: Id(1)] Epoch Epoch,
+    [property: Id(2)] Timestamp LowWater
+)
 {
-    /// <summary>The node that should lead next; empty for none. A hint, so that followers find the next leader at once.</summary>
+    /// <summary>
+    /// The node that should lead next; empty for none. A hint, so that followers find the next leader at once.
+    /// </summary>
     [Id(3)]
     public string Heir { get; init; } = "";
 }

@@ -41,7 +41,12 @@ public sealed record NodeHoldings(int Ranges, long Keys, long Bytes, double Keys
 /// <param name="Version">Grows with every change.</param>
 /// <param name="VirtualNodesPerUnit">Virtual nodes of weight 1.</param>
 /// <param name="Nodes">By name.</param>
-public sealed record RingRegionView(string Name, long Version, int VirtualNodesPerUnit, IReadOnlyList<RingNodeView> Nodes);
+public sealed record RingRegionView(
+    string Name,
+    long Version,
+    int VirtualNodesPerUnit,
+    IReadOnlyList<RingNodeView> Nodes
+);
 
 /// <summary>All rings.</summary>
 /// <param name="Regions">By name.</param>
@@ -60,7 +65,8 @@ public sealed record KeyLocationView(
     long Range,
     IReadOnlyList<string> Replicas,
     IReadOnlyList<string> RingNodes,
-    string? Leader);
+    string? Leader
+);
 
 /// <summary>The part of a key sample that falls to one node.</summary>
 /// <param name="Node">Stable name.</param>
@@ -68,7 +74,13 @@ public sealed record KeyLocationView(
 /// <param name="Replicas">Sample keys of which it has a copy.</param>
 /// <param name="Expected">Expected number of primaries by its weight.</param>
 /// <param name="Deviation">(primaries − expected) / expected.</param>
-public sealed record NodeDistributionView(string Node, long Primaries, long Replicas, double Expected, double Deviation);
+public sealed record NodeDistributionView(
+    string Node,
+    long Primaries,
+    long Replicas,
+    double Expected,
+    double Deviation
+);
 
 /// <summary>Distribution of a key sample.</summary>
 /// <param name="Keys">Size of the sample.</param>
@@ -89,7 +101,8 @@ public sealed record PlannedNode(string Name, string Region, double Weight);
 public sealed record RingPlanRequest(
     IReadOnlyList<PlannedNode> Add,
     IReadOnlyList<string> Remove,
-    IReadOnlyDictionary<string, double> Weights);
+    IReadOnlyDictionary<string, double> Weights
+);
 
 /// <summary>One replica that a plan moves.</summary>
 /// <param name="Range">The range.</param>
@@ -132,7 +145,8 @@ public sealed record RingPlanView(
     IReadOnlyList<PlannedMove> Moves,
     RingPlanFractions Fractions,
     RingView Before,
-    RingView After)
+    RingView After
+)
 {
     /// <summary>The moves added up for each pair of nodes, most bytes first.</summary>
     public IReadOnlyList<PlannedPair> Pairs { get; init; } = [];

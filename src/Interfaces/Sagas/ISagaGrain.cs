@@ -3,7 +3,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Interfaces.Sagas;
 
 /// <summary>
-/// Runs one saga, addressed by its id. See <see cref="ISagaStore"/>. Two activations at once do no harm: only one of them can append to the saga's log.
+/// Runs one saga, addressed by its id. See <see cref="ISagaStore"/>. Two activations at once do no harm: only one of
+/// them can append to the saga's log.
 /// </summary>
 [Alias("graindb.saga")]
 public interface ISagaGrain : IGrainWithStringKey
@@ -12,7 +13,9 @@ public interface ISagaGrain : IGrainWithStringKey
     [Alias("start")]
     Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout);
 
-    /// <summary>Returns once the saga's log has more than <paramref name="rows"/> rows, the saga has ended, or the wait is over.</summary>
+    /// <summary>
+    /// Returns once the saga's log has more than <paramref name="rows"/> rows, the saga has ended, or the wait is over.
+    /// </summary>
     [Alias("wait")]
     Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken);
 

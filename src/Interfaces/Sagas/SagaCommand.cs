@@ -31,16 +31,19 @@ public enum SagaCommandKind : byte
 /// <summary>A command on a saga.</summary>
 /// <param name="Kind">The kind.</param>
 /// <param name="Target">
-/// The step for <see cref="SagaCommandKind.Retry"/>, <see cref="SagaCommandKind.Skip"/> and <see cref="SagaCommandKind.MarkUndone"/>; the
-/// name for <see cref="SagaCommandKind.Signal"/>; else null.
+/// The step for <see cref="SagaCommandKind.Retry"/>, <see cref="SagaCommandKind.Skip"/> and
+/// <see cref="SagaCommandKind.MarkUndone"/>; the name for <see cref="SagaCommandKind.Signal"/>; else null.
 /// </param>
 /// <param name="Actor">Who gave the command. The saga's log keeps it.</param>
 /// <param name="Reason">Why. The saga's log keeps it.</param>
-/// <param name="Payload">The payload of a signal, or the output of a skipped step: JSON as UTF-8; empty for none.</param>
+/// <param name="Payload">
+/// The payload of a signal, or the output of a skipped step: JSON as UTF-8; empty for none.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.saga-command")]
 public sealed record SagaCommand(
     [property: Id(0)] SagaCommandKind Kind,
     [property: Id(1)] string? Target,
     [property: Id(2)] string Actor,
     [property: Id(3)] string Reason,
-    [property: Id(4)] ReadOnlyMemory<byte> Payload);
+    [property: Id(4)] ReadOnlyMemory<byte> Payload
+);

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace GrainDb.Interfaces.Sagas;
 
 /// <summary>
-/// Ids of sagas. <c>us:trip-1</c> is at home in region <c>us</c>. An id without a colon is at home in the first region. Earlier versions refuse colons, so no
-/// stored id changes its home.
+/// Ids of sagas. <c>us:trip-1</c> is at home in region <c>us</c>. An id without a colon is at home in the first region.
+/// Earlier versions refuse colons, so no stored id changes its home.
 /// </summary>
 public static class SagaId
 {
@@ -15,11 +15,14 @@ public static class SagaId
     /// <summary>The rule in words, for messages.</summary>
     public const string Rule = "1 to 128 of A-Z a-z 0-9 . _ -, optionally beginning with a region and a colon";
 
-    private static readonly SearchValues<char> Characters = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    private static readonly SearchValues<char> Characters = SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+    );
 
     /// <summary>Whether a text is an id.</summary>
     public static bool IsValid([NotNullWhen(true)] string? id) =>
-        id is { Length: <= MaxLength } && (RegionOf(id) is { } region ? IsName(region) && IsName(id.AsSpan(region.Length + 1)) : IsName(id));
+        id is { Length: <= MaxLength }
+        && (RegionOf(id) is { } region ? IsName(region) && IsName(id.AsSpan(region.Length + 1)) : IsName(id));
 
     /// <summary>Returns the region that an id names; null if it names none.</summary>
     public static string? RegionOf(string id)

@@ -30,7 +30,10 @@ public sealed record SagaQuery
     public int Limit { get; init; } = 100;
 }
 
-/// <summary>A page of sagas, in no particular order. The pages together have every saga. A saga that ends between two pages can be on both.</summary>
+/// <summary>
+/// A page of sagas, in no particular order. The pages together have every saga. A saga that ends between two pages can
+/// be on both.
+/// </summary>
 public sealed record SagaPage : IFailable<SagaPage>
 {
     /// <summary>Null on success.</summary>

@@ -10,9 +10,13 @@ public sealed record SagaStart(
     [property: Id(0)] string Id,
     [property: Id(1)] string Definition,
     [property: Id(2)] int? Version,
-    [property: Id(3)] ReadOnlyMemory<byte> Input)
+    [property: Id(3)] ReadOnlyMemory<byte> Input
+)
 {
-    /// <summary>Whether an existing saga with this id counts as the same start even if it uses another version of the definition.</summary>
+    /// <summary>
+    /// Whether an existing saga with this id counts as the same start even if it uses another version of the
+    /// definition.
+    /// </summary>
     [Id(5)]
     public bool IsSameOnAnyVersion { get; init; }
 

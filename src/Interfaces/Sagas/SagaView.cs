@@ -27,7 +27,11 @@ public sealed record SagaAnswer : IFailable<SagaAnswer>
 /// <param name="Input">Its input, JSON.</param>
 /// <param name="Steps">Its steps in order.</param>
 [GenerateSerializer, Immutable, Alias("graindb.saga-view")]
-public sealed record SagaView([property: Id(0)] SagaSummary Summary, [property: Id(1)] ReadOnlyMemory<byte> Input, [property: Id(2)] SagaStepView[] Steps)
+public sealed record SagaView(
+    [property: Id(0)] SagaSummary Summary,
+    [property: Id(1)] ReadOnlyMemory<byte> Input,
+    [property: Id(2)] SagaStepView[] Steps
+)
 {
     /// <summary>Whether it has passed its pivot, so that it can only go forward.</summary>
     [Id(3)]
@@ -66,7 +70,9 @@ public sealed record SagaSummary
     [Id(2)]
     public required int Version { get; init; }
 
-    /// <summary><c>pending running waiting compensating stuckForward stuckBackward completed compensated closedManually</c>.</summary>
+    /// <summary>
+    /// <c>pending running waiting compensating stuckForward stuckBackward completed compensated closedManually</c>.
+    /// </summary>
     [Id(3)]
     public required string Status { get; init; }
 

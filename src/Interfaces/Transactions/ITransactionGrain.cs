@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Interfaces.Transactions;
 
 /// <summary>
-/// One interactive transaction, addressed by its id as text. It exists only in memory on the node that began it. After that node is lost or the transaction has
-/// expired, a new activation answers every call with <see cref="Errors.ErrorCode.TransactionNotFound"/>. See <see cref="ITransactionStore"/>.
+/// One interactive transaction, addressed by its id as text. It exists only in memory on the node that began it. After
+/// that node is lost or the transaction has expired, a new activation answers every call with
+/// <see cref="Errors.ErrorCode.TransactionNotFound"/>. See <see cref="ITransactionStore"/>.
 /// </summary>
 [Alias("graindb.transaction")]
 public interface ITransactionGrain : IGrainWithStringKey

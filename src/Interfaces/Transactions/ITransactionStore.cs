@@ -15,10 +15,14 @@ public enum TransactionStatus : byte
     /// <summary>Committed, for good.</summary>
     Committed,
 
-    /// <summary>Aborted, for good: rolled back, expired, refused, or its coordinator was lost before the commit.</summary>
+    /// <summary>
+    /// Aborted, for good: rolled back, expired, refused, or its coordinator was lost before the commit.
+    /// </summary>
     Aborted,
 
-    /// <summary>The outcome is not known now. Ask again later, until the retry window after its deadline is over.</summary>
+    /// <summary>
+    /// The outcome is not known now. Ask again later, until the retry window after its deadline is over.
+    /// </summary>
     Unknown,
 }
 
@@ -32,7 +36,8 @@ public sealed record TransactionView(
     [property: Id(0)] TransactionId Id,
     [property: Id(1)] TransactionStatus Status,
     [property: Id(2)] Timestamp CommitTimestamp,
-    [property: Id(3)] string? Reason);
+    [property: Id(3)] string? Reason
+);
 
 /// <summary>Options of an interactive transaction.</summary>
 /// <param name="Isolation">Isolation; null for the strictest default of the keyspaces that it touches.</param>
@@ -44,9 +49,13 @@ public sealed record TransactionOptions(
     [property: Id(0)] IsolationLevel? Isolation,
     [property: Id(1)] bool ReadOnly,
     [property: Id(2)] Timestamp AsOf,
-    [property: Id(3)] TimeSpan Duration)
+    [property: Id(3)] TimeSpan Duration
+)
 {
-    /// <summary>The id of the API key that begins it; null for none. The transaction's id then shows that it belongs to this key.</summary>
+    /// <summary>
+    /// The id of the API key that begins it; null for none. The transaction's id then shows that it belongs to this
+    /// key.
+    /// </summary>
     [Id(4)]
     public string? Owner { get; init; }
 }
@@ -80,7 +89,8 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
 public sealed record CommitResult : IFailable<CommitResult>
 {
     /// <summary>
-    /// Null when it is committed and durable. After <see cref="Errors.ErrorCode.OutcomeUnknown"/>, the status of the transaction tells the outcome.
+    /// Null when it is committed and durable. After <see cref="Errors.ErrorCode.OutcomeUnknown"/>, the status of the
+    /// transaction tells the outcome.
     /// </summary>
     [Id(0)]
     public Failure? Failure { get; init; }
@@ -98,36 +108,76 @@ public sealed record CommitResult : IFailable<CommitResult>
 }
 
 /// <summary>
-/// Transactions over any keys of strong keyspaces, as a node offers them to the API in its process. Every node accepts requests for any
-/// transaction and forwards them to the node that began it. If that node is lost, the transaction is too, and <see cref="FindAsync"/> finds its
-/// outcome from any node. Expected failures are results. Keys are the user's keys.
+/// Transactions over any keys of strong keyspaces, as a node offers them to the API in its process. Every node accepts
+/// requests for any transaction and forwards them to the node that began it. If that node is lost, the transaction is
+/// too, and <see cref="FindAsync"/> finds its outcome from any node. Expected failures are results. Keys are the user's
+/// keys.
 /// </summary>
 public interface ITransactionStore
 {
     /// <summary>Begins an interactive transaction.</summary>
-    Task<TransactionBegun> BeginAsync(TransactionOptions options, TimeSpan timeout, CancellationToken cancellationToken);
+    Task<TransactionBegun> BeginAsync(
+        TransactionOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
-    /// <summary>Finds the status of a transaction. Null when it never existed, or its outcome is no longer stored.</summary>
+    /// <summary>
+    /// Finds the status of a transaction. Null when it never existed, or its outcome is no longer stored.
+    /// </summary>
     Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <summary>Reads a key at the transaction's snapshot, or its own write.</summary>
-    ValueTask<ReadResult> ReadAsync(TransactionId transaction, string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<ReadResult> ReadAsync(
+        TransactionId transaction,
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Reads a page at the transaction's snapshot, with its own writes.</summary>
-    ValueTask<ScanResult> ScanAsync(TransactionId transaction, string keyspace, ScanQuery query, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<ScanResult> ScanAsync(
+        TransactionId transaction,
+        string keyspace,
+        ScanQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
-    /// <summary>Buffers a write until the commit. Checks its condition now, and again at the commit. Returns null on success.</summary>
-    ValueTask<Failure?> WriteAsync(TransactionId transaction, string keyspace, KeyWrite write, TimeSpan timeout, CancellationToken cancellationToken);
+    /// <summary>
+    /// Buffers a write until the commit. Checks its condition now, and again at the commit. Returns null on success.
+    /// </summary>
+    ValueTask<Failure?> WriteAsync(
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite write,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Commits. A repeated call returns the same result.</summary>
-    Task<CommitResult> CommitAsync(TransactionId transaction, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken);
+    Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Rolls back. Succeeds also if it is rolled back already. Returns null on success.</summary>
     Task<Failure?> RollbackAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <summary>Tells the transaction that its client is still active.</summary>
-    Task<TransactionBegun> KeepAliveAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
+    Task<TransactionBegun> KeepAliveAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Runs a transaction in one request. Retries it after conflicts until the timeout.</summary>
-    ValueTask<TransactResult> TransactAsync(TransactRequest request, TimeSpan timeout, CancellationToken cancellationToken);
+    ValueTask<TransactResult> TransactAsync(
+        TransactRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }

@@ -3,16 +3,29 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Interfaces.Transactions;
 
 /// <summary>
-/// Identifies a request, so that a repetition takes effect once. A range stores it in the same record as the effect. If it finds the key again, it
-/// returns the stored result, or <see cref="Errors.ErrorCode.IdempotencyMismatch"/> if the hash differs.
+/// Identifies a request, so that a repetition takes effect once. A range stores it in the same record as the effect. If
+/// it finds the key again, it returns the stored result, or <see cref="Errors.ErrorCode.IdempotencyMismatch"/> if the
+/// hash differs.
 /// </summary>
-/// <param name="Key">The client's key: 1 to <see cref="TransactionLimits.MaxIdempotencyKeyLength"/> printable ASCII characters.</param>
+/// <param name="Key">
+/// The client's key: 1 to <see cref="TransactionLimits.MaxIdempotencyKeyLength"/> printable ASCII characters.
+/// </param>
 /// <param name="RequestHash">128-bit hash of everything in the request that determines its effect.</param>
-/// <param name="Answer">Opaque bytes that a repetition gets back with the result; at most <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>.</param>
+/// <param name="Answer">
+/// Opaque bytes that a repetition gets back with the result; at most
+/// <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.idempotency-stamp")]
-public sealed record IdempotencyStamp([property: Id(0)] string Key, [property: Id(1)] UInt128 RequestHash, [property: Id(2)] ReadOnlyMemory<byte> Answer)
+public sealed record IdempotencyStamp(
+    [property: Id(0)] string Key,
+    [property: Id(1)] UInt128 RequestHash,
+    [property: Id(2)] ReadOnlyMemory<byte> Answer
+)
 {
-    /// <summary>The same key in the other form, with or without quotes. Ranges look it up too, but never store it. Null for none.</summary>
+    /// <summary>
+    /// The same key in the other form, with or without quotes. Ranges look it up too, but never store it. Null for
+    /// none.
+    /// </summary>
     [Id(3)]
     public string? OtherKey { get; init; }
 }
@@ -22,4 +35,8 @@ public sealed record IdempotencyStamp([property: Id(0)] string Key, [property: I
 /// <param name="Existed">The original <see cref="WriteResult.Existed"/>.</param>
 /// <param name="Answer">The original <see cref="IdempotencyStamp.Answer"/>.</param>
 [GenerateSerializer, Immutable, Alias("graindb.idempotency-record")]
-public sealed record IdempotencyRecord([property: Id(0)] Timestamp Version, [property: Id(1)] bool Existed, [property: Id(2)] ReadOnlyMemory<byte> Answer);
+public sealed record IdempotencyRecord(
+    [property: Id(0)] Timestamp Version,
+    [property: Id(1)] bool Existed,
+    [property: Id(2)] ReadOnlyMemory<byte> Answer
+);

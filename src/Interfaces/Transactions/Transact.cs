@@ -19,7 +19,8 @@ public enum CheckKind : byte
     ValueEquals,
 
     /// <summary>
-    /// Its integer must be at least the bound. Integers are stored as increments store them. An absent key counts as 0. Other values fail the check.
+    /// Its integer must be at least the bound. Integers are stored as increments store them. An absent key counts as 0.
+    /// Other values fail the check.
     /// </summary>
     AtLeast,
 
@@ -27,7 +28,10 @@ public enum CheckKind : byte
     AtMost,
 }
 
-/// <summary>One check of a one-request transaction. If it does not hold, the transaction returns that as a result, not as an error.</summary>
+/// <summary>
+/// One check of a one-request transaction. If it does not hold, the transaction returns that as a result, not as an
+/// error.
+/// </summary>
 /// <param name="Keyspace">Keyspace; empty at a range.</param>
 /// <param name="Key">The user's key; at a range the routing key.</param>
 /// <param name="Kind">What must hold.</param>
@@ -39,7 +43,8 @@ public sealed record TransactCheck(
     [property: Id(1)] ReadOnlyMemory<byte> Key,
     [property: Id(2)] CheckKind Kind,
     [property: Id(3)] Timestamp Version,
-    [property: Id(4)] ReadOnlyMemory<byte> Value)
+    [property: Id(4)] ReadOnlyMemory<byte> Value
+)
 {
     /// <summary>For <see cref="CheckKind.AtLeast"/> and <see cref="CheckKind.AtMost"/>.</summary>
     [Id(5)]
@@ -58,21 +63,32 @@ public sealed record TransactRead(
     [property: Id(1)] ReadOnlyMemory<byte> Start,
     [property: Id(2)] bool IsScan,
     [property: Id(3)] ReadOnlyMemory<byte>? End,
-    [property: Id(4)] int Limit);
+    [property: Id(4)] int Limit
+);
 
 /// <summary>One write of a one-request transaction.</summary>
 /// <param name="Keyspace">Keyspace; empty at a range.</param>
-/// <param name="Write">The write, without a condition, because checks replace conditions. For an increment, the range computes the value.</param>
-/// <param name="Increment">Amount to add to an integer, which is stored as UTF-8 decimal text. An absent key counts as 0. Null for a plain write.</param>
+/// <param name="Write">
+/// The write, without a condition, because checks replace conditions. For an increment, the range computes the value.
+/// </param>
+/// <param name="Increment">
+/// Amount to add to an integer, which is stored as UTF-8 decimal text. An absent key counts as 0. Null for a plain
+/// write.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.transact-write")]
-public sealed record TransactWrite([property: Id(0)] string Keyspace, [property: Id(1)] KeyWrite Write, [property: Id(2)] long? Increment);
+public sealed record TransactWrite(
+    [property: Id(0)] string Keyspace,
+    [property: Id(1)] KeyWrite Write,
+    [property: Id(2)] long? Increment
+);
 
 /// <summary>A transaction in one request: checks, then reads, then writes, all on one state.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.transact-request")]
 public sealed record TransactRequest
 {
     /// <summary>
-    /// Isolation; null for the strictest default of the keyspaces that it touches. Under both levels, checks and increments still hold at the commit.
+    /// Isolation; null for the strictest default of the keyspaces that it touches. Under both levels, checks and
+    /// increments still hold at the commit.
     /// </summary>
     [Id(0)]
     public IsolationLevel? Isolation { get; init; }
@@ -94,15 +110,21 @@ public sealed record TransactRequest
     public Timestamp AsOf { get; init; }
 
     /// <summary>
-    /// Lets a repeated request take effect once; null for none. The evaluating node fills in its answer (<see cref="TransactAnswer"/>), and the
-    /// range stores it with the writes. A transaction without writes stores nothing.
+    /// Lets a repeated request take effect once; null for none. The evaluating node fills in its answer
+    /// (<see cref="TransactAnswer"/>), and the range stores it with the writes. A transaction without writes stores
+    /// nothing.
     /// </summary>
     [Id(5)]
     public IdempotencyStamp? Idempotency { get; init; }
 }
 
-/// <summary>A one-request transaction as one range's leader evaluates it: atomically, against its newest state.</summary>
-/// <param name="Request">The request. All its keys lie in the range and are routing keys. The result, and the stored answer, have the user's keys.</param>
+/// <summary>
+/// A one-request transaction as one range's leader evaluates it: atomically, against its newest state.
+/// </summary>
+/// <param name="Request">
+/// The request. All its keys lie in the range and are routing keys. The result, and the stored answer, have the user's
+/// keys.
+/// </param>
 /// <param name="Transaction">Its id, which the range stores with the commit.</param>
 /// <param name="Deadline">Highest possible commit timestamp.</param>
 /// <param name="Generation">Generation of the range descriptor that the caller used.</param>
@@ -111,12 +133,13 @@ public sealed record RangeTransact(
     [property: Id(0)] TransactRequest Request,
     [property: Id(1)] TransactionId Transaction,
     [property: Id(2)] Timestamp Deadline,
-    [property: Id(3)] long Generation)
+    [property: Id(3)] long Generation
+)
 {
     /// <summary>
-    /// Marks a request with increments, as its <see cref="TransactRequest.AsOf"/>, so that only a leader accepts it that keeps the expiry of keys it
-    /// increments. Leaders of earlier versions do not, and refuse this value with <see cref="Errors.ErrorCode.InvalidRequest"/>. The caller then
-    /// coordinates the transaction itself.
+    /// Marks a request with increments, as its <see cref="TransactRequest.AsOf"/>, so that only a leader accepts it
+    /// that keeps the expiry of keys it increments. Leaders of earlier versions do not, and refuse this value with
+    /// <see cref="Errors.ErrorCode.InvalidRequest"/>. The caller then coordinates the transaction itself.
     /// </summary>
     public static readonly Timestamp KeepsExpiry = Timestamp.Max;
 }
@@ -158,11 +181,16 @@ public sealed record TransactResult : IFailable<TransactResult>
     [Id(4)]
     public IReadOnlyList<TransactFound> Reads { get; init; } = [];
 
-    /// <summary>One entry per write, in order: the new value of an increment, else null. Empty when not committed.</summary>
+    /// <summary>
+    /// One entry per write, in order: the new value of an increment, else null. Empty when not committed.
+    /// </summary>
     [Id(5)]
     public IReadOnlyList<long?> Increments { get; init; } = [];
 
-    /// <summary>The stored result, if the same request took effect earlier. <see cref="Reads"/> and <see cref="Increments"/> are from it.</summary>
+    /// <summary>
+    /// The stored result, if the same request took effect earlier. <see cref="Reads"/> and <see cref="Increments"/> are
+    /// from it.
+    /// </summary>
     [Id(6)]
     public IdempotencyRecord? Repeated { get; init; }
 

@@ -3,9 +3,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Interfaces.Transactions;
 
 /// <summary>
-/// The results of a one-request transaction, as a range stores them with the idempotency key, so that a repetition gets the same answer. The
-/// evaluating node encodes them before it proposes anything. If they do not fit, it refuses the transaction with
-/// <see cref="Errors.ErrorCode.TransactionTooLarge"/>, because it could not answer a repetition. Keys are the user's keys.
+/// The results of a one-request transaction, as a range stores them with the idempotency key, so that a repetition gets
+/// the same answer. The evaluating node encodes them before it proposes anything. If they do not fit, it refuses the
+/// transaction with <see cref="Errors.ErrorCode.TransactionTooLarge"/>, because it could not answer a repetition. Keys
+/// are the user's keys.
 /// <code>
 /// bytes  field (integers little-endian, lengths and counts as 7-bit groups, low first)
 ///     1  version, 1
@@ -21,7 +22,10 @@ namespace GrainDb.Interfaces.Transactions;
 /// </summary>
 public static class TransactAnswer
 {
-    /// <summary>Most writes of a one-request transaction with an idempotency key. The results of so many increments fit into an answer without reads.</summary>
+    /// <summary>
+    /// Most writes of a one-request transaction with an idempotency key. The results of so many increments fit into an
+    /// answer without reads.
+    /// </summary>
     public const int MaxWrites = (TransactionLimits.MaxIdempotencyAnswerBytes - 16) / 9;
 
     private const byte Version = 1;
@@ -32,7 +36,9 @@ public static class TransactAnswer
     /// <summary>Encodes the results of a transaction.</summary>
     /// <param name="reads">One per read, in order.</param>
     /// <param name="increments">One entry per write, in order: the new value of an increment, else null.</param>
-    /// <param name="answer">At most <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>; empty when it does not fit.</param>
+    /// <param name="answer">
+    /// At most <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>; empty when it does not fit.
+    /// </param>
     /// <returns>Whether it fits.</returns>
     public static bool TryEncode(IReadOnlyList<TransactFound> reads, IReadOnlyList<long?> increments, out byte[] answer)
     {
@@ -67,7 +73,11 @@ public static class TransactAnswer
 
     /// <summary>Decodes the bytes of <see cref="TryEncode"/>.</summary>
     /// <returns>False if the bytes are not a valid answer.</returns>
-    public static bool TryDecode(ReadOnlyMemory<byte> answer, out IReadOnlyList<TransactFound> reads, out IReadOnlyList<long?> increments)
+    public static bool TryDecode(
+        ReadOnlyMemory<byte> answer,
+        out IReadOnlyList<TransactFound> reads,
+        out IReadOnlyList<long?> increments
+    )
     {
         (reads, increments) = ([], []);
         using var stream = new MemoryStream(answer.ToArray(), writable: false);
@@ -122,15 +132,17 @@ public static class TransactAnswer
         return true;
     }
 
-    private static bool Fits(Stream written, long more) => written.Length + more <= TransactionLimits.MaxIdempotencyAnswerBytes;
+    private static bool Fits(Stream written, long more) =>
+        written.Length + more <= TransactionLimits.MaxIdempotencyAnswerBytes;
 
-    private static TransactFound ReadFound(BinaryReader reader) => reader.ReadByte() switch
-    {
-        NoKey => new TransactFound(),
-        Key => new TransactFound { Item = ReadRow(reader) },
-        Interval => new TransactFound { Rows = ReadMany(reader, ReadRow) },
-        _ => throw new FormatException("not a read"),
-    };
+    private static TransactFound ReadFound(BinaryReader reader) =>
+        reader.ReadByte() switch
+        {
+            NoKey => new TransactFound(),
+            Key => new TransactFound { Item = ReadRow(reader) },
+            Interval => new TransactFound { Rows = ReadMany(reader, ReadRow) },
+            _ => throw new FormatException("not a read"),
+        };
 
     private static ScanItem ReadRow(BinaryReader reader) =>
         new(ReadBytes(reader), new Timestamp(reader.ReadUInt64()), reader.ReadString(), ReadBytes(reader));
@@ -150,10 +162,14 @@ public static class TransactAnswer
         return items;
     }
 
-    /// <summary>Every item takes at least one byte. So a damaged count cannot allocate more items than the answer has bytes.</summary>
+    /// <summary>
+    /// Every item takes at least one byte. So a damaged count cannot allocate more items than the answer has bytes.
+    /// </summary>
     private static int ReadCount(BinaryReader reader)
     {
         var count = reader.Read7BitEncodedInt();
-        return count >= 0 && count <= reader.BaseStream.Length - reader.BaseStream.Position ? count : throw new EndOfStreamException();
+        return count >= 0 && count <= reader.BaseStream.Length - reader.BaseStream.Position
+            ? count
+            : throw new EndOfStreamException();
     }
 }

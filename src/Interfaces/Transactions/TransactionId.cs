@@ -5,13 +5,15 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Interfaces.Transactions;
 
 /// <summary>
-/// The id of one transaction; never reused. The first half is the timestamp at which it began. It bounds the transaction's life, and decides which of
-/// two conflicting transactions is older. The second half is random. As text it has 32 lower-case hex digits.
+/// The id of one transaction; never reused. The first half is the timestamp at which it began. It bounds the
+/// transaction's life, and decides which of two conflicting transactions is older. The second half is random. As text
+/// it has 32 lower-case hex digits.
 /// </summary>
 /// <param name="Began">When it began, by the clock of the node that began it.</param>
 /// <param name="Nonce">Random.</param>
 [GenerateSerializer, Immutable, Alias("graindb.transaction-id")]
-public readonly record struct TransactionId([property: Id(0)] Timestamp Began, [property: Id(1)] ulong Nonce) : IComparable<TransactionId>
+public readonly record struct TransactionId([property: Id(0)] Timestamp Began, [property: Id(1)] ulong Nonce)
+    : IComparable<TransactionId>
 {
     /// <summary>Bytes of the binary form: both halves, big-endian.</summary>
     public const int Bytes = 16;
@@ -26,8 +28,16 @@ public readonly record struct TransactionId([property: Id(0)] Timestamp Began, [
     public static bool TryParse(string? text, out TransactionId id)
     {
         id = None;
-        if (text is not { Length: 2 * Bytes } || !Timestamp.TryParse(text[..Bytes], out var began)
-            || !ulong.TryParse(text.AsSpan(Bytes), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var nonce))
+        if (
+            text is not { Length: 2 * Bytes }
+            || !Timestamp.TryParse(text[..Bytes], out var began)
+            || !ulong.TryParse(
+                text.AsSpan(Bytes),
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out var nonce
+            )
+        )
         {
             return false;
         }
@@ -48,7 +58,8 @@ public readonly record struct TransactionId([property: Id(0)] Timestamp Began, [
     }
 
     /// <summary>Older first.</summary>
-    public int CompareTo(TransactionId other) => Began != other.Began ? Began.CompareTo(other.Began) : Nonce.CompareTo(other.Nonce);
+    public int CompareTo(TransactionId other) =>
+        Began != other.Began ? Began.CompareTo(other.Began) : Nonce.CompareTo(other.Nonce);
 
     /// <summary>32 lower-case hex digits.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Began}{Nonce:x16}");

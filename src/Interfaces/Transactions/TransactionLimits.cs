@@ -27,7 +27,10 @@ public static class TransactionLimits
     /// <summary>Most idempotency records of one range. It removes the oldest ones beyond that.</summary>
     public const int MaxIdempotencyRecordsPerRange = 100_000;
 
-    /// <summary>Most commits, alone or as an anchor, that one range remembers by transaction id. It forgets the oldest ones beyond that.</summary>
+    /// <summary>
+    /// Most commits, alone or as an anchor, that one range remembers by transaction id. It forgets the oldest ones
+    /// beyond that.
+    /// </summary>
     public const int MaxRememberedCommitsPerRange = 262_144;
 
     /// <summary>Longest life of an interactive transaction.</summary>

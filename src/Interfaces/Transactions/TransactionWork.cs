@@ -18,7 +18,9 @@ public sealed record TransactionWork
     [Id(0)]
     public required TransactionId Transaction { get; init; }
 
-    /// <summary>Its snapshot. A write fails if its key has a newer version. The commit timestamp lies above it.</summary>
+    /// <summary>
+    /// Its snapshot. A write fails if its key has a newer version. The commit timestamp lies above it.
+    /// </summary>
     [Id(1)]
     public required Timestamp ReadTimestamp { get; init; }
 
@@ -34,7 +36,10 @@ public sealed record TransactionWork
     [Id(4)]
     public KeyWrite[] Writes { get; init; } = [];
 
-    /// <summary>Keys that must not have a version above the snapshot. The range locks them until the decision. Empty under snapshot isolation.</summary>
+    /// <summary>
+    /// Keys that must not have a version above the snapshot. The range locks them until the decision. Empty under
+    /// snapshot isolation.
+    /// </summary>
     [Id(5)]
     public ReadOnlyMemory<byte>[] ReadKeys { get; init; } = [];
 
@@ -42,14 +47,22 @@ public sealed record TransactionWork
     [Id(6)]
     public RoutingInterval[] ReadIntervals { get; init; } = [];
 
-    /// <summary>Stored with the effect; null for none. Only the participant with the transaction's first write gets it.</summary>
+    /// <summary>
+    /// Stored with the effect; null for none. Only the participant with the transaction's first write gets it.
+    /// </summary>
     [Id(7)]
     public IdempotencyStamp? Idempotency { get; init; }
 }
 
-/// <summary>Asks a range to prepare its part of a transaction. Until the decision it can commit the writes, and the reads stay valid.</summary>
+/// <summary>
+/// Asks a range to prepare its part of a transaction. Until the decision it can commit the writes, and the reads stay
+/// valid.
+/// </summary>
 /// <param name="Work">The transaction's part in this range.</param>
-/// <param name="Participants">All ranges of the transaction, its anchor first. The anchor decides. Transactions that find an intent ask it for the decision.</param>
+/// <param name="Participants">
+/// All ranges of the transaction, its anchor first. The anchor decides. Transactions that find an intent ask it for the
+/// decision.
+/// </param>
 [GenerateSerializer, Immutable, Alias("graindb.range-prepare")]
 public sealed record RangePrepare([property: Id(0)] TransactionWork Work, [property: Id(1)] RangeId[] Participants);
 
@@ -57,7 +70,10 @@ public sealed record RangePrepare([property: Id(0)] TransactionWork Work, [prope
 [GenerateSerializer, Immutable, Alias("graindb.prepare-result")]
 public sealed record PrepareResult : IFailable<PrepareResult>
 {
-    /// <summary>Null when it is prepared durably. Outcome <see cref="Outcome.NotApplied"/> promises that this range has not prepared it and never will.</summary>
+    /// <summary>
+    /// Null when it is prepared durably. Outcome <see cref="Outcome.NotApplied"/> promises that this range has not
+    /// prepared it and never will.
+    /// </summary>
     [Id(0)]
     public Failure? Failure { get; init; }
 
@@ -65,7 +81,9 @@ public sealed record PrepareResult : IFailable<PrepareResult>
     [Id(1)]
     public Timestamp PrepareTimestamp { get; init; }
 
-    /// <summary>Set when the same request took effect earlier, in another transaction. The range then prepared nothing.</summary>
+    /// <summary>
+    /// Set when the same request took effect earlier, in another transaction. The range then prepared nothing.
+    /// </summary>
     [Id(2)]
     public IdempotencyRecord? Repeated { get; init; }
 
@@ -74,16 +92,22 @@ public sealed record PrepareResult : IFailable<PrepareResult>
 }
 
 /// <summary>
-/// Asks a range to commit a transaction. If it has other participants, all of them are prepared, and this range is the anchor, whose commit decides for all.
+/// Asks a range to commit a transaction. If it has other participants, all of them are prepared, and this range is the
+/// anchor, whose commit decides for all.
 /// </summary>
 /// <param name="Work">The transaction's part in this range.</param>
 /// <param name="Others">The other participants; empty for none.</param>
 /// <param name="After">The highest of their prepare timestamps. The commit timestamp lies above it.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-commit")]
-public sealed record RangeCommit([property: Id(0)] TransactionWork Work, [property: Id(1)] RangeId[] Others, [property: Id(2)] Timestamp After)
+public sealed record RangeCommit(
+    [property: Id(0)] TransactionWork Work,
+    [property: Id(1)] RangeId[] Others,
+    [property: Id(2)] Timestamp After
+)
 {
     /// <summary>
-    /// Exclusive upper bound of the commit timestamp; zero for none. Another participant has prepared a partial change of a value that expires at this time.
+    /// Exclusive upper bound of the commit timestamp; zero for none. Another participant has prepared a partial change
+    /// of a value that expires at this time.
     /// </summary>
     [Id(3)]
     public Timestamp Before { get; init; }
@@ -117,14 +141,16 @@ public sealed record RangeCommitResult : IFailable<RangeCommitResult>
 /// <param name="Deadline">Highest timestamp at which it can be decided.</param>
 /// <param name="Aborts">Whether the anchor should abort the transaction if it is undecided.</param>
 /// <param name="IsPrepared">
-/// Whether the caller knows that it is prepared in another range. The anchor then still remembers a commit, because it forgets only settled ones.
+/// Whether the caller knows that it is prepared in another range. The anchor then still remembers a commit, because it
+/// forgets only settled ones.
 /// </param>
 [GenerateSerializer, Immutable, Alias("graindb.range-decide")]
 public sealed record RangeDecide(
     [property: Id(0)] TransactionId Transaction,
     [property: Id(1)] Timestamp Deadline,
     [property: Id(2)] bool Aborts,
-    [property: Id(3)] bool IsPrepared);
+    [property: Id(3)] bool IsPrepared
+);
 
 /// <summary>Answer to <see cref="RangeDecide"/>.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.range-decision")]
@@ -146,19 +172,26 @@ public sealed record RangeDecision : IFailable<RangeDecision>
 /// <param name="Transaction">The transaction.</param>
 /// <param name="CommitTimestamp">The commit timestamp; zero when it aborted.</param>
 [GenerateSerializer, Immutable, Alias("graindb.resolution")]
-public readonly record struct Resolution([property: Id(0)] TransactionId Transaction, [property: Id(1)] Timestamp CommitTimestamp)
+public readonly record struct Resolution(
+    [property: Id(0)] TransactionId Transaction,
+    [property: Id(1)] Timestamp CommitTimestamp
+)
 {
     /// <summary>
-    /// In place of a commit timestamp: this range refuses the transaction from now on. It was asked for the outcome and did not know the transaction.
+    /// In place of a commit timestamp: this range refuses the transaction from now on. It was asked for the outcome and
+    /// did not know the transaction.
     /// </summary>
     public static readonly Timestamp Fence = new(1);
 
     /// <summary>
-    /// In place of a commit timestamp, for the anchor: every other participant has durably carried out the commit, so none will ask for it again.
+    /// In place of a commit timestamp, for the anchor: every other participant has durably carried out the commit, so
+    /// none will ask for it again.
     /// </summary>
     public static readonly Timestamp Settled = new(2);
 
-    /// <summary>Closes the range, because its keyspace is being deleted: it prepares and commits no more transactions.</summary>
+    /// <summary>
+    /// Closes the range, because its keyspace is being deleted: it prepares and commits no more transactions.
+    /// </summary>
     public static readonly Resolution Closed = new(TransactionId.None, new Timestamp(3));
 
     /// <summary>Whether this is <see cref="Fence"/> instead of a decision.</summary>
@@ -172,7 +205,9 @@ public readonly record struct Resolution([property: Id(0)] TransactionId Transac
 /// <param name="Keys">Routing keys.</param>
 /// <param name="Intervals">Intervals of routing keys.</param>
 /// <param name="After">The earlier timestamp, exclusive.</param>
-/// <param name="UpTo">The later timestamp, inclusive. After the answer, no version at or below it can still appear for these keys.</param>
+/// <param name="UpTo">
+/// The later timestamp, inclusive. After the answer, no version at or below it can still appear for these keys.
+/// </param>
 /// <param name="Generation">Generation of the range descriptor that the caller used.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-refresh")]
 public sealed record RangeRefresh(
@@ -180,4 +215,5 @@ public sealed record RangeRefresh(
     [property: Id(1)] RoutingInterval[] Intervals,
     [property: Id(2)] Timestamp After,
     [property: Id(3)] Timestamp UpTo,
-    [property: Id(4)] long Generation);
+    [property: Id(4)] long Generation
+);

@@ -9,7 +9,8 @@ using Microsoft.Extensions.Hosting;
 namespace GrainDb.Server.Hosting;
 
 /// <summary>
-/// Serves the HTTP API in a web application of its own. In the user's application, the API's middleware, limits and JSON settings would apply to the user's routes.
+/// Serves the HTTP API in a web application of its own. In the user's application, the API's middleware, limits and
+/// JSON settings would apply to the user's routes.
 /// </summary>
 internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposable
 {
@@ -17,14 +18,18 @@ internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposab
 
     public LoopbackHttp(IServiceProvider node, int port)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { EnvironmentName = Environments.Production });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { EnvironmentName = Environments.Production }
+        );
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         builder.Services.AddSingleton<IHostLifetime, OuterLifetime>();
         builder.Services.AddRouting();
 
         // Otherwise a web page could reach the API through a name of its own that resolves to 127.0.0.1.
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
-        builder.Services.AddGrainDbApi(new ApiOptions { MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes });
+        builder.Services.AddGrainDbApi(
+            new ApiOptions { MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes }
+        );
         builder.Services.AddServicesOfNode(node);
         _application = builder.Build();
         _application.UseHostFiltering();

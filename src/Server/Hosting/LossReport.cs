@@ -3,10 +3,19 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Server.Hosting;
 
-/// <summary>Tells the user's code of a fatal error, and then passes the error to the handler that ends the process.</summary>
-internal sealed partial class LossReport(IFatalErrorHandler ending, Func<string, Task> onLost, TimeSpan limit, ILogger<LossReport> logger) : IFatalErrorHandler
+/// <summary>
+/// Tells the user's code of a fatal error, and then passes the error to the handler that ends the process.
+/// </summary>
+internal sealed partial class LossReport(
+    IFatalErrorHandler ending,
+    Func<string, Task> onLost,
+    TimeSpan limit,
+    ILogger<LossReport> logger
+) : IFatalErrorHandler
 {
-    /// <summary>The user's grains still run during the report, while other silos activate them again. So it must be short.</summary>
+    /// <summary>
+    /// The user's grains still run during the report, while other silos activate them again. So it must be short.
+    /// </summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
@@ -15,11 +24,20 @@ internal sealed partial class LossReport(IFatalErrorHandler ending, Func<string,
     /// <summary>Wraps the handler that the silo has so far.</summary>
     public static void Register(IServiceCollection services, Func<string, Task> onLost)
     {
-        var earlier = services.Last(service => service.ServiceType == typeof(IFatalErrorHandler) && !service.IsKeyedService);
+        var earlier = services.Last(service =>
+            service.ServiceType == typeof(IFatalErrorHandler) && !service.IsKeyedService
+        );
         services.AddSingleton<IFatalErrorHandler>(provider =>
         {
-            var ending = earlier.ImplementationInstance ?? earlier.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, earlier.ImplementationType!);
-            return new LossReport((IFatalErrorHandler)ending, onLost, Limit, provider.GetRequiredService<ILogger<LossReport>>());
+            var ending = earlier.ImplementationInstance
+                ?? earlier.ImplementationFactory?.Invoke(provider)
+                ?? ActivatorUtilities.CreateInstance(provider, earlier.ImplementationType!);
+            return new LossReport(
+                (IFatalErrorHandler)ending,
+                onLost,
+                Limit,
+                provider.GetRequiredService<ILogger<LossReport>>()
+            );
         });
     }
 
@@ -42,7 +60,17 @@ internal sealed partial class LossReport(IFatalErrorHandler ending, Func<string,
         try
         {
             // On its own thread: the user's code may block, and a starved pool is a common cause of a silo's death.
-            if (!Task.Factory.StartNew(() => onLost(reason), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap().Wait(limit))
+            if (
+                !Task
+                    .Factory.StartNew(
+                        () => onLost(reason),
+                        CancellationToken.None,
+                        TaskCreationOptions.LongRunning,
+                        TaskScheduler.Default
+                    )
+                    .Unwrap()
+                    .Wait(limit)
+            )
                 LogUnfinished(limit.TotalSeconds);
         }
         catch (AggregateException exception)

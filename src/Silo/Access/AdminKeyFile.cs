@@ -8,16 +8,25 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Access;
 
 /// <summary>
-/// Creates an admin key, and writes its secret to a file that only the server's user can read. The steps are: (1) write the secret to <c>FILE.new</c>,
-/// (2) store the key, (3) rename the file. So the file never holds a key that was not stored, and the next start completes what a crash left after (2).
+/// Creates an admin key, and writes its secret to a file that only the server's user can read. The steps are: (1) write
+/// the secret to <c>FILE.new</c>, (2) store the key, (3) rename the file. So the file never holds a key that was not
+/// stored, and the next start completes what a crash left after (2).
 /// </summary>
-internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string node, Action<string> syncDirectory, TimeProvider time)
+internal sealed class AdminKeyFile(
+    IApiKeyStore keys,
+    IAuditLog audit,
+    string node,
+    Action<string> syncDirectory,
+    TimeProvider time
+)
 {
     public const string DefaultName = "admin.key";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Creates a key unless the database has a valid admin key. Of nodes that start together, one does.</summary>
+    /// <summary>
+    /// Creates a key unless the database has a valid admin key. Of nodes that start together, one does.
+    /// </summary>
     /// <returns>What to tell the operator.</returns>
     public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken) =>
         await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken)
@@ -27,25 +36,40 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
     /// <summary>Creates one more key unless the file exists.</summary>
     /// <returns>What to tell the operator.</returns>
     public async Task<string> AddAsync(string path, CancellationToken cancellationToken) =>
-        !Path.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken) ? $"a new admin key is in {path}" : $"no new admin key was created, because {path} exists";
+        !Path.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken)
+            ? $"a new admin key is in {path}"
+            : $"no new admin key was created, because {path} exists";
 
     /// <summary>Stores a key whose secret the operator has already.</summary>
     public async Task StoreAsync(ApiKey key, CancellationToken cancellationToken)
     {
-        await RetryAsync(() => keys.TryAddAsync(key, stored => stored.Any(other => other.Id == key.Id), cancellationToken), cancellationToken);
-        await audit.EndAsync(await audit.BeginAsync("createApiKey", key.Name, by: null, address: null), StatusCodes.Status201Created, ApiKeysApi.Describe(key));
+        await RetryAsync(
+            () => keys.TryAddAsync(key, stored => stored.Any(other => other.Id == key.Id), cancellationToken),
+            cancellationToken
+        );
+        await audit.EndAsync(
+            await audit.BeginAsync("createApiKey", key.Name, by: null, address: null),
+            StatusCodes.Status201Created,
+            ApiKeysApi.Describe(key)
+        );
     }
 
     private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
 
-    private async Task<bool> TryCreateAsync(string path, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    private async Task<bool> TryCreateAsync(
+        string path,
+        Func<IReadOnlyList<ApiKey>, bool> unless,
+        CancellationToken cancellationToken
+    )
     {
         var pending = path + ".new";
         try
         {
             var stored = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
             var left = File.Exists(pending) ? (await File.ReadAllTextAsync(pending, cancellationToken)).Trim() : null;
-            var key = left is null ? null : stored.FirstOrDefault(each => IsAdmin(each) && ApiKeySecret.Matches(each, left));
+            var key = left is null
+                ? null
+                : stored.FirstOrDefault(each => IsAdmin(each) && ApiKeySecret.Matches(each, left));
             if (key is null && !unless(stored))
                 key = await TryStoreAsync(pending, $"{Path.GetFileName(path)} of {node}", unless, cancellationToken);
             if (key is null)
@@ -54,17 +78,29 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
                 return false;
             }
 
-            await audit.EndAsync(await audit.BeginAsync("createApiKey", path, by: null, address: null), StatusCodes.Status201Created, ApiKeysApi.Describe(key));
+            await audit.EndAsync(
+                await audit.BeginAsync("createApiKey", path, by: null, address: null),
+                StatusCodes.Status201Created,
+                ApiKeysApi.Describe(key)
+            );
             File.Move(pending, path, overwrite: true);
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"cannot write the admin key to {path}: {exception.Message.ReplaceLineEndings(" ")}", exception);
+            throw new StartRefusedException(
+                $"cannot write the admin key to {path}: {exception.Message.ReplaceLineEndings(" ")}",
+                exception
+            );
         }
     }
 
-    private async Task<ApiKey?> TryStoreAsync(string pending, string name, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken)
+    private async Task<ApiKey?> TryStoreAsync(
+        string pending,
+        string name,
+        Func<IReadOnlyList<ApiKey>, bool> unless,
+        CancellationToken cancellationToken
+    )
     {
         var (key, secret) = ApiKeySecret.Create(name, Role.Admin, time);
         SecretFile.Write(pending, secret);
@@ -72,7 +108,10 @@ internal sealed class AdminKeyFile(IApiKeyStore keys, IAuditLog audit, string no
         return await RetryAsync(() => keys.TryAddAsync(key, unless, cancellationToken), cancellationToken) ? key : null;
     }
 
-    /// <summary>Waits for the meta range as long as the start of a node does: until the operator stops it. The node's log says what is missing.</summary>
+    /// <summary>
+    /// Waits for the meta range as long as the start of a node does: until the operator stops it. The node's log says
+    /// what is missing.
+    /// </summary>
     private async Task<T> RetryAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
     {
         while (true)

@@ -11,8 +11,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace GrainDb.Silo.Access;
 
 /// <summary>
-/// The certificate for HTTPS, from PEM files. A new connection reads the files again, at most once a second. That costs an idle node nothing, and also notices
-/// a replaced link or directory, which a file watcher misses.
+/// The certificate for HTTPS, from PEM files. A new connection reads the files again, at most once a second. That costs
+/// an idle node nothing, and also notices a replaced link or directory, which a file watcher misses.
 /// </summary>
 internal sealed partial class HttpsCertificate
 {
@@ -33,7 +33,12 @@ internal sealed partial class HttpsCertificate
     /// <exception cref="StartRefusedException">The files do not hold a certificate and its private key.</exception>
     public HttpsCertificate(string certificatePath, string? keyPath, TimeProvider time)
     {
-        (_certificatePath, _keyPath, _time, _checked) = (certificatePath, keyPath ?? certificatePath, time, time.GetTimestamp());
+        (_certificatePath, _keyPath, _time, _checked) = (
+            certificatePath,
+            keyPath ?? certificatePath,
+            time,
+            time.GetTimestamp()
+        );
         try
         {
             _loaded = Read();
@@ -42,27 +47,35 @@ internal sealed partial class HttpsCertificate
         catch (Exception exception) when (IsOfFiles(exception))
         {
             throw new StartRefusedException(
-                $"{Settings.TlsCertificate.Option} {certificatePath}: must be a PEM certificate whose unencrypted private key is in {_keyPath}: {exception.Message.ReplaceLineEndings(" ")}",
-                exception);
+                $"{Settings.TlsCertificate.Option} {certificatePath}: must be a PEM certificate whose unencrypted "
+                    + $"private key is in {_keyPath}: {exception.Message.ReplaceLineEndings(" ")}",
+                exception
+            );
         }
     }
 
     public void Configure(ListenOptions listen)
     {
         var logger = listen.ApplicationServices.GetRequiredService<ILogger<HttpsCertificate>>();
-        listen.Protocols = HttpProtocols.Http1; // as without TLS: a node that stops ends its connections with "Connection: close"
-        listen.UseHttps(new TlsHandshakeCallbackOptions
-        {
-            OnConnection = async _ =>
+        // As without TLS: a node that stops ends its connections with "Connection: close".
+        listen.Protocols = HttpProtocols.Http1;
+        listen.UseHttps(
+            new TlsHandshakeCallbackOptions
             {
-                await SocketThreadMiddleware.LeaveAsync(); // a socket's thread must not read files
-                return new SslServerAuthenticationOptions { ServerCertificateContext = GetCurrent(logger) };
-            },
-        });
+                OnConnection = async _ =>
+                {
+                    await SocketThreadMiddleware.LeaveAsync(); // a socket's thread must not read files
+                    return new SslServerAuthenticationOptions { ServerCertificateContext = GetCurrent(logger) };
+                },
+            }
+        );
         RejectionDocuments.Apply(listen);
     }
 
-    /// <summary>Returns the certificate in the files. While they are unusable, as between the renewal of one and of the other, it returns the last good one.</summary>
+    /// <summary>
+    /// Returns the certificate in the files. While they are unusable, as between the renewal of one and of the other,
+    /// it returns the last good one.
+    /// </summary>
     public SslStreamCertificateContext GetCurrent(ILogger logger)
     {
         lock (_lock)
@@ -94,13 +107,28 @@ internal sealed partial class HttpsCertificate
 
     private (string Certificate, string Key) Read() => (File.ReadAllText(_certificatePath), File.ReadAllText(_keyPath));
 
-    private static SslStreamCertificateContext Parse((string Certificate, string Key) pem) => NodeCertificate.ToContext(pem.Certificate, pem.Key);
+    private static SslStreamCertificateContext Parse((string Certificate, string Key) pem) =>
+        NodeCertificate.ToContext(pem.Certificate, pem.Key);
 
-    private static bool IsOfFiles(Exception exception) => exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException or NotSupportedException;
+    private static bool IsOfFiles(Exception exception) =>
+        exception
+            is IOException
+                or UnauthorizedAccessException
+                or CryptographicException
+                or ArgumentException
+                or NotSupportedException;
 
-    [LoggerMessage(2152, LogLevel.Information, "HTTPS uses the new certificate in {Path}, which is valid until {End:u}")]
+    [LoggerMessage(
+        2152,
+        LogLevel.Information,
+        "HTTPS uses the new certificate in {Path}, which is valid until {End:u}"
+    )]
     private static partial void Reloaded(ILogger logger, string path, DateTime end);
 
-    [LoggerMessage(2153, LogLevel.Error, "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason}")]
+    [LoggerMessage(
+        2153,
+        LogLevel.Error,
+        "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason}"
+    )]
     private static partial void NotReloaded(ILogger logger, string path, string reason);
 }

@@ -2,12 +2,16 @@ using GrainDb.Api.Access;
 
 namespace GrainDb.Silo.Access;
 
-/// <summary>Keeps API keys and join tokens out of the log. GrainDb logs none, but at low levels ASP.NET logs URLs and malformed headers as clients sent them.</summary>
+/// <summary>
+/// Keeps API keys and join tokens out of the log. GrainDb logs none, but at low levels ASP.NET logs URLs and malformed
+/// headers as clients sent them.
+/// </summary>
 internal sealed class RedactedLogging(ILoggerProvider inner) : ILoggerProvider, ISupportExternalScope
 {
     public ILogger CreateLogger(string categoryName) => new Logger(inner.CreateLogger(categoryName));
 
-    public void SetScopeProvider(IExternalScopeProvider scopeProvider) => (inner as ISupportExternalScope)?.SetScopeProvider(scopeProvider);
+    public void SetScopeProvider(IExternalScopeProvider scopeProvider) =>
+        (inner as ISupportExternalScope)?.SetScopeProvider(scopeProvider);
 
     public void Dispose() => inner.Dispose();
 
@@ -18,7 +22,13 @@ internal sealed class RedactedLogging(ILoggerProvider inner) : ILoggerProvider, 
 
         public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             var text = exception is null ? formatter(state, exception) : $"{formatter(state, exception)} {exception}";
             if (Secrets.Redact(text) is var redacted && redacted == text)

@@ -4,8 +4,9 @@ using Microsoft.Win32.SafeHandles;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// An exclusive lock on a file. The operating system releases it when the process ends, however it ends. .NET takes it by <c>flock</c> on Unix if a file is
-/// opened with <see cref="FileShare.None"/>, and by a share mode on Windows. The lock belongs to the open file, so it also works within one process.
+/// An exclusive lock on a file. The operating system releases it when the process ends, however it ends. .NET takes it
+/// by <c>flock</c> on Unix if a file is opened with <see cref="FileShare.None"/>, and by a share mode on Windows. The
+/// lock belongs to the open file, so it also works within one process.
 /// </summary>
 public sealed class FileLock : IDisposable
 {
@@ -31,7 +32,10 @@ public sealed class FileLock : IDisposable
     {
         try
         {
-            return new FileLock(path, File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            return new FileLock(
+                path,
+                File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None)
+            );
         }
         catch (IOException exception) when (IsLocked(exception))
         {
@@ -40,8 +44,8 @@ public sealed class FileLock : IDisposable
     }
 
     /// <summary>
-    /// Takes the lock, and retries for <paramref name="patience"/> with growing pauses. Processes keep the lock for a few
-    /// milliseconds, so a timeout means that the process with the lock is stopped.
+    /// Takes the lock, and retries for <paramref name="patience"/> with growing pauses. Processes keep the lock for a
+    /// few milliseconds, so a timeout means that the process with the lock is stopped.
     /// </summary>
     /// <exception cref="TimeoutException">The file stayed locked.</exception>
     public static async Task<FileLock> TakeAsync(string path, TimeSpan patience, TimeProvider time)
@@ -53,14 +57,17 @@ public sealed class FileLock : IDisposable
             if (TryTake(path) is { } taken)
                 return taken;
             if (budget.IsOver)
-                throw new TimeoutException($"{path} has been locked by another process for more than {patience.TotalSeconds} s; is a node's process stopped?");
+                throw new TimeoutException(
+                    $"{path} has been locked by another process for more than {patience.TotalSeconds} s; "
+                        + "is a node's process stopped?"
+                );
             await Task.Delay(Pauses.After(failed, Random.Shared.NextDouble()), time);
         }
     }
 
     /// <summary>
-    /// Whether the file exists and is locked. Checks with a shared lock, so that concurrent checks do not find each other. Throws if it cannot check, because
-    /// false would mean that the process with the lock has ended.
+    /// Whether the file exists and is locked. Checks with a shared lock, so that concurrent checks do not find each
+    /// other. Throws if it cannot check, because false would mean that the process with the lock has ended.
     /// </summary>
     public static bool IsHeld(string path)
     {

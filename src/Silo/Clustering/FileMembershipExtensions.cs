@@ -5,10 +5,14 @@ namespace GrainDb.Silo.Clustering;
 
 public static class FileMembershipExtensions
 {
-    /// <summary>Uses a membership table in <paramref name="directory"/>, which the processes of this host share.</summary>
+    /// <summary>
+    /// Uses a membership table in <paramref name="directory"/>, which the processes of this host share.
+    /// </summary>
     /// <param name="silo">The silo.</param>
     /// <param name="directory">The table's directory.</param>
-    /// <param name="hasOtherProcesses">False if all silos are in this process. Then none can end without the others, and nothing watches for that.</param>
+    /// <param name="hasOtherProcesses">
+    /// False if all silos are in this process. Then none can end without the others, and nothing watches for that.
+    /// </param>
     public static ISiloBuilder UseFileMembership(this ISiloBuilder silo, string directory, bool hasOtherProcesses)
     {
         ArgumentNullException.ThrowIfNull(silo);
@@ -18,18 +22,28 @@ public static class FileMembershipExtensions
             services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
             services.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             TimeProvider.System,
-            services.GetRequiredService<ILogger<FileMembershipTable>>()));
+            services.GetRequiredService<ILogger<FileMembershipTable>>()
+        ));
         silo.Services.AddSingleton(services => new SiloDeathWatch(
             services.GetRequiredService<SiloLiveness>(),
             services.GetRequiredService<ILocalSiloDetails>(),
             services.GetRequiredService<IClusterMembershipService>(),
             TimeProvider.System,
-            services.GetRequiredService<ILogger<SiloDeathWatch>>()));
+            services.GetRequiredService<ILogger<SiloDeathWatch>>()
+        ));
         silo.Services.AddSingleton(services => new MembershipTurn(
-            directory, services.GetRequiredService<DetachableTable>(), TimeProvider.System, services.GetRequiredService<ILogger<MembershipTurn>>()));
+            directory,
+            services.GetRequiredService<DetachableTable>(),
+            TimeProvider.System,
+            services.GetRequiredService<ILogger<MembershipTurn>>()
+        ));
         if (hasOtherProcesses)
-            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<SiloDeathWatch>());
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<MembershipTurn>());
+            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services =>
+                services.GetRequiredService<SiloDeathWatch>()
+            );
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services =>
+            services.GetRequiredService<MembershipTurn>()
+        );
         return silo;
     }
 }

@@ -2,11 +2,20 @@ namespace GrainDb.Silo.Clustering;
 
 /// <summary>
 /// Orleans' membership table in a directory that the processes of one host share.
-/// <para>A change locks <c>membership.lock</c>, reads the table, compares ETags, replaces the file, and unlocks. Reads take no lock.</para>
-/// <para>If a reader finds a silo whose process has ended (<see cref="SiloLiveness"/>), it first declares that silo dead in the table. So after
-/// <c>kill -9</c> of any number of nodes, the first one to restart has a correct table at once, and does not wait for failed probes.</para>
-/// <para>If a writer crashes, its change is complete or has no effect, because the file is replaced by one rename. The operating system releases the
-/// lock. If a writer is stopped while it has the lock, all changes fail after <see cref="LockPatience"/>, and Orleans retries them.</para>
+/// <para>
+/// A change locks <c>membership.lock</c>, reads the table, compares ETags, replaces the file, and unlocks. Reads take
+/// no lock.
+/// </para>
+/// <para>
+/// If a reader finds a silo whose process has ended (<see cref="SiloLiveness"/>), it first declares that silo dead in
+/// the table. So after <c>kill -9</c> of any number of nodes, the first one to restart has a correct table at once, and
+/// does not wait for failed probes.
+/// </para>
+/// <para>
+/// If a writer crashes, its change is complete or has no effect, because the file is replaced by one rename. The
+/// operating system releases the lock. If a writer is stopped while it has the lock, all changes fail after
+/// <see cref="LockPatience"/>, and Orleans retries them.
+/// </para>
 /// </summary>
 public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
 {
@@ -27,7 +36,13 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
     /// <param name="self">The silo that uses this object.</param>
     /// <param name="time">The clock for waits and for death declarations.</param>
     /// <param name="logger">The log for death declarations.</param>
-    public FileMembershipTable(string directory, string clusterId, SiloAddress self, TimeProvider time, ILogger<FileMembershipTable> logger)
+    public FileMembershipTable(
+        string directory,
+        string clusterId,
+        SiloAddress self,
+        TimeProvider time,
+        ILogger<FileMembershipTable> logger
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         _directory = directory;
@@ -49,7 +64,10 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
         {
             // This silo has not taken its own lock yet, so this only finds others.
             if (_liveness.IsAnyRunning())
-                throw new MembershipTableDamagedException($"membership table {_file.Path} is missing while nodes use it; stop all nodes and start them again", null);
+                throw new MembershipTableDamagedException(
+                    $"membership table {_file.Path} is missing while nodes use it; stop all nodes and start them again",
+                    null
+                );
             if (tryInitTableVersion)
                 _file.Write(MembershipTableContent.Empty(_clusterId));
         }
@@ -95,14 +113,20 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
         var row = entry.ToRow();
         using var exclusive = await LockAsync();
         var content = Read();
-        if (content.Find(row.Silo) is not { } present || present.ETag.ToString() != etag || content.ETag.ToString() != tableVersion.VersionEtag)
+        if (
+            content.Find(row.Silo) is not { } present
+            || present.ETag.ToString() != etag
+            || content.ETag.ToString() != tableVersion.VersionEtag
+        )
             return false;
         _file.Write(content.Next(tableVersion.Version, [row]));
         return true;
     }
 
     /// <inheritdoc/>
-    /// <remarks>Does not change ETags or the version, so that a heartbeat does not make a concurrent change fail.</remarks>
+    /// <remarks>
+    /// Does not change ETags or the version, so that a heartbeat does not make a concurrent change fail.
+    /// </remarks>
     public async Task UpdateIAmAlive(MembershipEntry entry)
     {
         ArgumentNullException.ThrowIfNull(entry);
@@ -111,17 +135,26 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
         var content = Read();
         if (content.Find(beat.Silo) is null)
             return; // the row was removed; the silo learns of its death by its next read
-        _file.Write(content with
-        {
-            Silos = [.. content.Silos.Select(row => row.Silo == beat.Silo ? row with { IAmAliveTime = beat.IAmAliveTime } : row)],
-        });
+        _file.Write(
+            content with
+            {
+                Silos =
+                [
+                    .. content.Silos.Select(row =>
+                        row.Silo == beat.Silo ? row with { IAmAliveTime = beat.IAmAliveTime } : row
+                    ),
+                ],
+            }
+        );
     }
 
     public async Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate)
     {
         using var exclusive = await LockAsync();
         var content = Read();
-        var kept = content.Silos.Where(row => row.Status == SiloStatus.Active || row.LastChange >= beforeDate.UtcDateTime).ToList();
+        var kept = content
+            .Silos.Where(row => row.Status == SiloStatus.Active || row.LastChange >= beforeDate.UtcDateTime)
+            .ToList();
         if (kept.Count < content.Silos.Count)
             _file.Write(content with { Silos = kept });
         _liveness.Sweep();
@@ -138,15 +171,19 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
     /// <summary>Releases the silo's lock, so that it no longer counts as running. Orleans updates its row.</summary>
     public void Dispose() => _alive?.Dispose();
 
-    private Task<FileLock> LockAsync() => FileLock.TakeAsync(Path.Combine(_directory, "membership.lock"), LockPatience, _time);
+    private Task<FileLock> LockAsync() =>
+        FileLock.TakeAsync(Path.Combine(_directory, "membership.lock"), LockPatience, _time);
 
     private MembershipTableContent Read()
     {
         var content = _file.Read();
         return content.ClusterId == _clusterId
             ? content
-            : throw new MembershipTableDamagedException($"membership table {_file.Path} belongs to cluster '{content.ClusterId}', "
-                + $"this node to '{_clusterId}'", null);
+            : throw new MembershipTableDamagedException(
+                $"membership table {_file.Path} belongs to cluster '{content.ClusterId}', "
+                    + $"this node to '{_clusterId}'",
+                null
+            );
     }
 
     private async Task<MembershipTableContent> ReadCurrentAsync()
@@ -158,14 +195,16 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
         return DeclareDead(Read());
     }
 
-    private bool IsGone(MembershipRow row) => row.Status != SiloStatus.Dead && !_liveness.IsRunning(SiloAddress.FromParsableString(row.Silo));
+    private bool IsGone(MembershipRow row) =>
+        row.Status != SiloStatus.Dead && !_liveness.IsRunning(SiloAddress.FromParsableString(row.Silo));
 
     /// <summary>Declares all silos dead whose process has ended. The caller has the table's lock.</summary>
     private MembershipTableContent DeclareDead(MembershipTableContent content)
     {
         var now = _time.GetUtcNow().UtcDateTime;
         var by = new MembershipSuspicion(_self.ToParsableString(), now);
-        var dead = content.Silos.Where(IsGone)
+        var dead = content
+            .Silos.Where(IsGone)
             .Select(row => row with { Status = SiloStatus.Dead, Suspicions = [.. row.Suspicions ?? [], by] })
             .ToList();
         if (dead.Count == 0)
@@ -177,6 +216,10 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
         return next;
     }
 
-    [LoggerMessage(EventId = 9001, Level = LogLevel.Information, Message = "The process of node {Node} ({Silo}) has ended; declared the node dead")]
+    [LoggerMessage(
+        EventId = 9001,
+        Level = LogLevel.Information,
+        Message = "The process of node {Node} ({Silo}) has ended; declared the node dead"
+    )]
     private partial void LogDead(string? node, string silo);
 }

@@ -9,7 +9,14 @@ namespace GrainDb.Silo.Clustering;
 /// <param name="LastETag">The last ETag. ETags are numbers that grow and are never reused.</param>
 /// <param name="ETag">ETag of the version.</param>
 /// <param name="Silos">One row per silo.</param>
-public sealed record MembershipTableContent(int Format, string ClusterId, int Version, long LastETag, long ETag, IReadOnlyList<MembershipRow> Silos)
+public sealed record MembershipTableContent(
+    int Format,
+    string ClusterId,
+    int Version,
+    long LastETag,
+    long ETag,
+    IReadOnlyList<MembershipRow> Silos
+)
 {
     public const int CurrentFormat = 1;
 
@@ -17,7 +24,9 @@ public sealed record MembershipTableContent(int Format, string ClusterId, int Ve
 
     public MembershipRow? Find(string silo) => Silos.FirstOrDefault(row => row.Silo == silo);
 
-    /// <summary>Returns the next version, with <paramref name="changed"/> as new or replaced rows. They get new ETags.</summary>
+    /// <summary>
+    /// Returns the next version, with <paramref name="changed"/> as new or replaced rows. They get new ETags.
+    /// </summary>
     public MembershipTableContent Next(int version, IReadOnlyCollection<MembershipRow> changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
@@ -46,12 +55,17 @@ public sealed record MembershipRow
 
     /// <summary>The time of the last change of this row.</summary>
     [JsonIgnore]
-    public DateTime LastChange => (Suspicions ?? []).Select(vote => vote.Time).Append(StartTime).Append(IAmAliveTime).Max();
+    public DateTime LastChange =>
+        (Suspicions ?? []).Select(vote => vote.Time).Append(StartTime).Append(IAmAliveTime).Max();
 }
 
 /// <summary>One vote that a silo is dead.</summary>
 public sealed record MembershipSuspicion(string By, DateTime Time);
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow
+)]
 [JsonSerializable(typeof(MembershipTableContent))]
 internal sealed partial class MembershipJson : JsonSerializerContext;

@@ -7,11 +7,14 @@ using System.Text.Json;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Reads and writes the table's file: <c>{"checksum":"crc32 of the bytes of table","table":{…}}</c>. A write flushes a temporary file and renames it,
-/// so readers need no lock: they find the old table or the new one. A missing or damaged file is an error, never an empty table, because an empty
-/// table would let a second cluster form.
+/// Reads and writes the table's file: <c>{"checksum":"crc32 of the bytes of table","table":{…}}</c>. A write flushes a
+/// temporary file and renames it, so readers need no lock: they find the old table or the new one. A missing or damaged
+/// file is an error, never an empty table, because an empty table would let a second cluster form.
 /// </summary>
-/// <remarks>.NET does not report a failed flush. That does no harm: after a crash of the machine no process is left that the table could describe.</remarks>
+/// <remarks>
+/// .NET does not report a failed flush. That does no harm: after a crash of the machine no process is left that the
+/// table could describe.
+/// </remarks>
 public sealed class MembershipTableFile(string path)
 {
     /// <summary>Enough for a table of 10 000 rows.</summary>
@@ -27,12 +30,17 @@ public sealed class MembershipTableFile(string path)
         byte[] bytes;
         try
         {
-            using var handle = File.OpenHandle(Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var handle = File.OpenHandle(
+                Path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete
+            );
             var length = RandomAccess.GetLength(handle);
             if (length is 0 or > MaxBytes)
                 throw Damaged($"is {length} bytes long");
             bytes = new byte[length];
-            for (var read = 0; read < bytes.Length;)
+            for (var read = 0; read < bytes.Length; )
             {
                 var count = RandomAccess.Read(handle, bytes.AsSpan(read), read);
                 if (count == 0)
@@ -59,7 +67,16 @@ public sealed class MembershipTableFile(string path)
         buffer.Write("}\n"u8);
 
         var temporary = Path + ".new"; // the lock allows one writer at a time
-        using (var handle = File.OpenHandle(temporary, FileMode.Create, FileAccess.Write, FileShare.Read, FileOptions.None, buffer.WrittenCount))
+        using (
+            var handle = File.OpenHandle(
+                temporary,
+                FileMode.Create,
+                FileAccess.Write,
+                FileShare.Read,
+                FileOptions.None,
+                buffer.WrittenCount
+            )
+        )
         {
             RandomAccess.Write(handle, buffer.WrittenSpan, 0);
             RandomAccess.FlushToDisk(handle);
@@ -78,12 +95,16 @@ public sealed class MembershipTableFile(string path)
             var actual = $"{Crc32.HashToUInt32(JsonMarshal.GetRawUtf8Value(table)):x8}";
             if (stated != actual)
                 throw Damaged($"has checksum {actual} instead of {stated}");
-            var content = table.Deserialize(MembershipJson.Default.MembershipTableContent) ?? throw Damaged("holds no table");
+            var content = table.Deserialize(MembershipJson.Default.MembershipTableContent)
+                ?? throw Damaged("holds no table");
             if (content.Format != MembershipTableContent.CurrentFormat)
-                throw Damaged($"has format {content.Format}, but this version reads only {MembershipTableContent.CurrentFormat}");
+                throw Damaged(
+                    $"has format {content.Format}, but this version reads only {MembershipTableContent.CurrentFormat}"
+                );
             return content;
         }
-        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
+        catch (Exception exception)
+            when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
         {
             throw Damaged("is not a membership table", exception);
         }

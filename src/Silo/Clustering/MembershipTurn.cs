@@ -1,11 +1,16 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Lets silos that start or stop together write their status one after the other. This only saves time. Without it, one of two concurrent writes fails,
-/// and Orleans repeats it after 2 to 4 seconds. So a silo that does not get its turn within <see cref="Patience"/> continues without it.
+/// Lets silos that start or stop together write their status one after the other. This only saves time. Without it, one
+/// of two concurrent writes fails, and Orleans repeats it after 2 to 4 seconds. So a silo that does not get its turn
+/// within <see cref="Patience"/> continues without it.
 /// </summary>
-internal sealed partial class MembershipTurn(string directory, DetachableTable table, TimeProvider time, ILogger<MembershipTurn> logger)
-    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class MembershipTurn(
+    string directory,
+    DetachableTable table,
+    TimeProvider time,
+    ILogger<MembershipTurn> logger
+) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Longer than a few other silos need for their turns.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
@@ -16,11 +21,18 @@ internal sealed partial class MembershipTurn(string directory, DetachableTable t
     {
         ArgumentNullException.ThrowIfNull(lifecycle);
 
-        // A silo writes its row at RuntimeGrainServices (OneNodePerName), Joining at AfterRuntimeGrainServices, and Active at BecomeActive.
-        lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.RuntimeGrainServices - 1, TakeAsync, DoNothing);
+        // A silo writes its row at RuntimeGrainServices (OneNodePerName), Joining at AfterRuntimeGrainServices, and
+        // Active at BecomeActive.
+        lifecycle.Subscribe(
+            nameof(MembershipTurn),
+            ServiceLifecycleStage.RuntimeGrainServices - 1,
+            TakeAsync,
+            DoNothing
+        );
         lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.Active, Release, TakeAsync);
 
-        // Stages stop in the opposite order. A silo writes ShuttingDown at BecomeActive, and Dead just above RuntimeInitialize.
+        // Stages stop in the opposite order. A silo writes ShuttingDown at BecomeActive, and Dead just above
+        // RuntimeInitialize.
         lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.BecomeActive - 1, DoNothing, Release);
         lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.RuntimeInitialize + 2, DoNothing, TakeAsync);
         lifecycle.Subscribe(nameof(MembershipTurn), ServiceLifecycleStage.RuntimeInitialize, DoNothing, Release);
@@ -51,6 +63,10 @@ internal sealed partial class MembershipTurn(string directory, DetachableTable t
         return Task.CompletedTask;
     }
 
-    [LoggerMessage(EventId = 9003, Level = LogLevel.Debug, Message = "Writes the membership status without waiting for other silos: {Reason}")]
+    [LoggerMessage(
+        EventId = 9003,
+        Level = LogLevel.Debug,
+        Message = "Writes the membership status without waiting for other silos: {Reason}"
+    )]
     private partial void LogNoTurn(string reason);
 }

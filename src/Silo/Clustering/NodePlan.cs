@@ -12,7 +12,14 @@ namespace GrainDb.Silo.Clustering;
 /// <param name="GatewayPort">Port for Orleans clients; 0 for none.</param>
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="Membership">The membership table.</param>
-public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort, int GatewayPort, string ClusterId, MembershipChoice Membership)
+public sealed record NodePlan(
+    NodeOptions Node,
+    IPAddress Address,
+    int SiloPort,
+    int GatewayPort,
+    string ClusterId,
+    MembershipChoice Membership
+)
 {
     /// <summary>Whether all nodes of the cluster are in this process.</summary>
     public bool IsEmbedded { get; init; }
@@ -23,55 +30,110 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
     /// <summary>Gives the silo the cluster's own membership table; null with another one.</summary>
     public Action<ISiloBuilder>? AddMembership { get; init; }
 
-    /// <summary>The node's way to other regions; null if all nodes of the database are in one Orleans cluster.</summary>
+    /// <summary>
+    /// The node's way to other regions; null if all nodes of the database are in one Orleans cluster.
+    /// </summary>
     internal IRegionNetwork? Regions { get; init; }
 
     /// <summary>Plans the nodes of this process. The first one serves HTTP.</summary>
     /// <param name="options">The settings.</param>
     /// <param name="size">Of an embedded cluster; null for a single node.</param>
-    internal static IReadOnlyList<NodePlan> For(ServerOptions options, EmbeddedSize? size) => options switch
-    {
-        EmbeddedOptions embedded => ForEmbedded(embedded, size!),
-        SingleNodeOptions node => [ForSingle(node)],
-        _ => throw new ArgumentOutOfRangeException(nameof(options)),
-    };
+    internal static IReadOnlyList<NodePlan> For(ServerOptions options, EmbeddedSize? size) =>
+        options switch
+        {
+            EmbeddedOptions embedded => ForEmbedded(embedded, size!),
+            SingleNodeOptions node => [ForSingle(node)],
+            _ => throw new ArgumentOutOfRangeException(nameof(options)),
+        };
 
-    /// <summary>Plans the nodes of an embedded database with regions. Each region has its own membership table, and so its own Orleans cluster.</summary>
+    /// <summary>
+    /// Plans the nodes of an embedded database with regions. Each region has its own membership table, and so its own
+    /// Orleans cluster.
+    /// </summary>
     /// <param name="options">The settings.</param>
     /// <param name="regions">What the data directory has.</param>
     /// <param name="addresses">Where each region of the settings serves HTTP.</param>
-    internal static IReadOnlyList<NodePlan> For(EmbeddedOptions options, EmbeddedRegions regions, IReadOnlyList<HttpBinding> addresses)
+    internal static IReadOnlyList<NodePlan> For(
+        EmbeddedOptions options,
+        EmbeddedRegions regions,
+        IReadOnlyList<HttpBinding> addresses
+    )
     {
-        var nodes = options.Regions.Zip(addresses, (region, http) => Enumerable.Range(1, regions.Nodes).Select(number => (Name: EmbeddedRegions.NodeName(region, number), Region: region, Http: http)))
-            .SelectMany(region => region).ToList();
+        var nodes = options
+            .Regions.Zip(addresses, (region, http) =>
+                Enumerable
+                    .Range(1, regions.Nodes)
+                    .Select(number => (Name: EmbeddedRegions.NodeName(region, number), Region: region, Http: http))
+            )
+            .SelectMany(region => region)
+            .ToList();
         var bootstrap = Bootstrap(regions.AtCreation, number => EmbeddedRegions.NodeName(regions.Regions[0], number));
-        var network = new LoopbackRegions(nodes.ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal), options.RegionDelay);
-        var ports = FreePorts.Take(IPAddress.Loopback, nodes.Count + addresses.Count).Except(addresses.Select(http => http.Port)); // those are not bound yet
+        var network = new LoopbackRegions(
+            nodes.ToDictionary(node => node.Name, node => node.Region, StringComparer.Ordinal),
+            options.RegionDelay
+        );
+        var ports = FreePorts
+            .Take(IPAddress.Loopback, nodes.Count + addresses.Count)
+            .Except(addresses.Select(http => http.Port)); // those are not bound yet
         return [.. nodes.Zip(ports, (node, port) =>
-        {
-            var plan = Embedded(options, node.Name, bootstrap, node.Http, port, Path.Combine(EmbeddedMembershipDirectory(options), node.Region));
-            plan.Node.Region = node.Region;
-            return plan with { Regions = network.Of(node.Name) };
-        })];
+            {
+                var plan = Embedded(
+                    options,
+                    node.Name,
+                    bootstrap,
+                    node.Http,
+                    port,
+                    Path.Combine(EmbeddedMembershipDirectory(options), node.Region)
+                );
+                plan.Node.Region = node.Region;
+                return plan with { Regions = network.Of(node.Name) };
+            })];
     }
 
     private static List<NodePlan> ForEmbedded(EmbeddedOptions options, EmbeddedSize size)
     {
         var bootstrap = Bootstrap(size.AtCreation ?? size.Nodes, number => $"node{number}");
-        return [.. FreePorts.Take(IPAddress.Loopback, size.Nodes).Select((port, index) => Embedded(options, $"node{index + 1}", bootstrap, options.Http, port, EmbeddedMembershipDirectory(options)))];
+        return
+        [
+            .. FreePorts
+                .Take(IPAddress.Loopback, size.Nodes)
+                .Select(
+                    (port, index) =>
+                        Embedded(
+                            options,
+                            $"node{index + 1}",
+                            bootstrap,
+                            options.Http,
+                            port,
+                            EmbeddedMembershipDirectory(options)
+                        )
+                ),
+        ];
     }
 
     /// <summary>An odd number of the first nodes.</summary>
-    private static List<string> Bootstrap(int nodes, Func<int, string> nameOf) => [.. Enumerable.Range(1, Math.Min(nodes - 1 + (nodes % 2), NodeOptions.MaxBootstrapNodes)).Select(nameOf)];
+    private static List<string> Bootstrap(int nodes, Func<int, string> nameOf) =>
+        [.. Enumerable.Range(1, Math.Min(nodes - 1 + (nodes % 2), NodeOptions.MaxBootstrapNodes)).Select(nameOf)];
 
-    private static NodePlan Embedded(EmbeddedOptions options, string name, IReadOnlyList<string> bootstrap, HttpBinding http, int port, string membership) => new(
-        NodeOf(options, name, bootstrap, http.UrlAt(IPAddress.Loopback)),
-        IPAddress.Loopback,
-        port,
-        GatewayPort: 0,
-        options.ClusterId,
-        new MembershipChoice.InDirectory(membership))
-    { IsEmbedded = true };
+    private static NodePlan Embedded(
+        EmbeddedOptions options,
+        string name,
+        IReadOnlyList<string> bootstrap,
+        HttpBinding http,
+        int port,
+        string membership
+    ) =>
+        new(
+            NodeOf(options, name, bootstrap, http.UrlAt(IPAddress.Loopback)),
+            IPAddress.Loopback,
+            port,
+            GatewayPort: 0,
+            options.ClusterId,
+            new MembershipChoice.InDirectory(membership)
+        )
+        {
+            IsEmbedded = true,
+        };
 
     public static string EmbeddedMembershipDirectory(EmbeddedOptions options)
     {
@@ -90,22 +152,29 @@ public sealed record NodePlan(NodeOptions Node, IPAddress Address, int SiloPort,
             options.SiloPort == 0 ? free.Dequeue() : options.SiloPort,
             options.GatewayPort == 0 ? free.Dequeue() : options.GatewayPort,
             options.ClusterId,
-            options.Membership);
+            options.Membership
+        );
     }
 
-    private static NodeOptions NodeOf(ServerOptions options, string name, IReadOnlyList<string> bootstrap, string url) => new()
-    {
-        Name = name,
-        DataDirectory = Path.Combine(options.DataDirectory, name),
-        BootstrapNodes = bootstrap,
-        HttpEndpoint = url,
-        MaxValueBytes = options.MaxValueBytes,
-        SagaHttp = options.SagaHttp,
-        SagaRetention = options.SagaRetention,
-        DeadNodeTimeout = options.DeadNodeTimeout,
-        BackupDirectory = options.BackupDirectory,
-        BackupBytesPerSecond = options.BackupBytesPerSecond,
-        MaxRangeBytes = options.MaxRangeBytes,
-        SplitAboveCores = options.SplitAboveCores,
-    };
+    private static NodeOptions NodeOf(
+        ServerOptions options,
+        string name,
+        IReadOnlyList<string> bootstrap,
+        string url
+    ) =>
+        new()
+        {
+            Name = name,
+            DataDirectory = Path.Combine(options.DataDirectory, name),
+            BootstrapNodes = bootstrap,
+            HttpEndpoint = url,
+            MaxValueBytes = options.MaxValueBytes,
+            SagaHttp = options.SagaHttp,
+            SagaRetention = options.SagaRetention,
+            DeadNodeTimeout = options.DeadNodeTimeout,
+            BackupDirectory = options.BackupDirectory,
+            BackupBytesPerSecond = options.BackupBytesPerSecond,
+            MaxRangeBytes = options.MaxRangeBytes,
+            SplitAboveCores = options.SplitAboveCores,
+        };
 }

@@ -3,14 +3,26 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// A membership table in which only one silo at a time can have a name or an address. Two nodes of one name would take each other's replicas.
-/// <para>A silo takes its name by writing its row. The write fails if the table has changed since the silo found the name free. So if two silos start at the
-/// same moment, one write fails, and that silo finds the other. <see cref="NameHolder"/> decides whether the other one is running and keeps the name. If
-/// it has ended, the starting silo first declares it dead, so that it stops if it wakes up.</para>
-/// <para>Nodes of earlier versions do not check the name. A running node declares such a second node dead when it finds it.</para>
+/// A membership table in which only one silo at a time can have a name or an address. Two nodes of one name would take
+/// each other's replicas.
+/// <para>
+/// A silo takes its name by writing its row. The write fails if the table has changed since the silo found the name
+/// free. So if two silos start at the same moment, one write fails, and that silo finds the other.
+/// <see cref="NameHolder"/> decides whether the other one is running and keeps the name. If it has ended, the starting
+/// silo first declares it dead, so that it stops if it wakes up.
+/// </para>
+/// <para>
+/// Nodes of earlier versions do not check the name. A running node declares such a second node dead when it finds it.
+/// </para>
 /// </summary>
 internal sealed partial class OneNodePerName(
-    IMembershipTable table, bool isProcessKnown, ILocalSiloDetails self, SiloCall call, TimeProvider time, ILogger<OneNodePerName> logger) : IMembershipTable
+    IMembershipTable table,
+    bool isProcessKnown,
+    ILocalSiloDetails self,
+    SiloCall call,
+    TimeProvider time,
+    ILogger<OneNodePerName> logger
+) : IMembershipTable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
@@ -25,7 +37,10 @@ internal sealed partial class OneNodePerName(
     public async Task<MembershipTableData> ReadAll()
     {
         var known = await table.ReadAllAsync(CancellationToken.None);
-        if (known.TryGet(self.SiloAddress) is not { Item1.Status: SiloStatus.Active } || Others(known).FirstOrDefault(HasOwnName) is not { } second)
+        if (
+            known.TryGet(self.SiloAddress) is not { Item1.Status: SiloStatus.Active }
+            || Others(known).FirstOrDefault(HasOwnName) is not { } second
+        )
             return known;
         LogSecond(self.Name, second.Item1.SiloAddress);
         await DeclareDeadAsync(second, known.Version);
@@ -34,15 +49,19 @@ internal sealed partial class OneNodePerName(
 
     public Task<MembershipTableData> ReadRow(SiloAddress key) => table.ReadRowAsync(key, CancellationToken.None);
 
-    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => table.InsertRowAsync(entry, tableVersion, CancellationToken.None);
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+        table.InsertRowAsync(entry, tableVersion, CancellationToken.None);
 
-    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) => table.UpdateRowAsync(entry, etag, tableVersion, CancellationToken.None);
+    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        table.UpdateRowAsync(entry, etag, tableVersion, CancellationToken.None);
 
     public Task UpdateIAmAlive(MembershipEntry entry) => table.UpdateIAmAliveAsync(entry, CancellationToken.None);
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => table.CleanupDefunctSiloEntriesAsync(beforeDate, CancellationToken.None);
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+        table.CleanupDefunctSiloEntriesAsync(beforeDate, CancellationToken.None);
 
-    public Task DeleteMembershipTableEntries(string clusterId) => table.DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);
+    public Task DeleteMembershipTableEntries(string clusterId) =>
+        table.DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);
 
     private async Task TakeNameAsync()
     {
@@ -72,8 +91,10 @@ internal sealed partial class OneNodePerName(
                     await DeclareDeadAsync(other, known.Version);
                     break;
                 case HolderVerdict.Wait when waited >= SiloClustering.MaxJoinTime:
-                    throw new StartRefusedException($"{Described(row)} may still be running: it neither ended nor was declared dead within "
-                        + $"{SiloClustering.MaxJoinTime.TotalSeconds} s; end its process, or {Advice(row)}");
+                    throw new StartRefusedException(
+                        $"{Described(row)} may still be running: it neither ended nor was declared dead within "
+                            + $"{SiloClustering.MaxJoinTime.TotalSeconds} s; end its process, or {Advice(row)}"
+                    );
                 case HolderVerdict.Wait:
                     await Task.Delay(Pause, time); // the other process sends no event to wait for
                     break;
@@ -82,17 +103,24 @@ internal sealed partial class OneNodePerName(
     }
 
     /// <summary>Other living silos with this silo's name or address.</summary>
-    private IEnumerable<Tuple<MembershipEntry, string>> Others(MembershipTableData known) => known.Members.Where(member =>
-        member.Item1.Status != SiloStatus.Dead && !member.Item1.SiloAddress.Equals(self.SiloAddress) && (HasOwnName(member) || HasOwnAddress(member.Item1)));
+    private IEnumerable<Tuple<MembershipEntry, string>> Others(MembershipTableData known) =>
+        known.Members.Where(member =>
+            member.Item1.Status != SiloStatus.Dead
+            && !member.Item1.SiloAddress.Equals(self.SiloAddress)
+            && (HasOwnName(member) || HasOwnAddress(member.Item1))
+        );
 
     private bool HasOwnName(Tuple<MembershipEntry, string> member) => member.Item1.SiloName == self.Name;
 
     private bool HasOwnAddress(MembershipEntry row) => row.SiloAddress.Endpoint.Equals(self.SiloAddress.Endpoint);
 
-    private static string Described(MembershipEntry row) => $"node {row.SiloName} at {row.SiloAddress.Endpoint} on host {row.HostName}";
+    private static string Described(MembershipEntry row) =>
+        $"node {row.SiloName} at {row.SiloAddress.Endpoint} on host {row.HostName}";
 
     private string Advice(MembershipEntry row) =>
-        row.SiloName == self.Name ? "each node needs a name of its own (--node)" : "each node needs an address of its own (--advertise, --silo-port)";
+        row.SiloName == self.Name
+            ? "each node needs a name of its own (--node)"
+            : "each node needs an address of its own (--advertise, --silo-port)";
 
     /// <summary>Returns false if another change came first. The caller then reads the table again.</summary>
     private Task<bool> DeclareDeadAsync(Tuple<MembershipEntry, string> member, TableVersion version)
@@ -104,25 +132,34 @@ internal sealed partial class OneNodePerName(
     }
 
     /// <summary>
-    /// Orleans continues with the row that it finds. The status is <c>Created</c>, because others already call a silo that is <c>Joining</c>. Orleans writes
-    /// that status when the silo can answer.
+    /// Orleans continues with the row that it finds. The status is <c>Created</c>, because others already call a silo
+    /// that is <c>Joining</c>. Orleans writes that status when the silo can answer.
     /// </summary>
-    public static MembershipEntry NewRow(ILocalSiloDetails self, TimeProvider time) => new()
-    {
-        SiloAddress = self.SiloAddress,
-        SiloName = self.Name,
-        HostName = self.DnsHostName,
-        ProxyPort = self.GatewayAddress?.Endpoint.Port ?? 0,
-        Status = SiloStatus.Created,
-        SuspectTimes = [],
-        StartTime = time.GetUtcNow().UtcDateTime,
-        IAmAliveTime = time.GetUtcNow().UtcDateTime,
-    };
+    public static MembershipEntry NewRow(ILocalSiloDetails self, TimeProvider time) =>
+        new()
+        {
+            SiloAddress = self.SiloAddress,
+            SiloName = self.Name,
+            HostName = self.DnsHostName,
+            ProxyPort = self.GatewayAddress?.Endpoint.Port ?? 0,
+            Status = SiloStatus.Created,
+            SuspectTimes = [],
+            StartTime = time.GetUtcNow().UtcDateTime,
+            IAmAliveTime = time.GetUtcNow().UtcDateTime,
+        };
 
-    [LoggerMessage(EventId = 9004, Level = LogLevel.Information, Message = "Node {Node} at {Silo} has ended; "
-        + "declares it dead, because this node has the same name or address")]
+    [LoggerMessage(
+        EventId = 9004,
+        Level = LogLevel.Information,
+        Message = "Node {Node} at {Silo} has ended; "
+            + "declares it dead, because this node has the same name or address"
+    )]
     private partial void LogOver(string node, SiloAddress silo);
 
-    [LoggerMessage(EventId = 9005, Level = LogLevel.Warning, Message = "Declares a second node with the name {Node} at {Silo} dead, because this one is running")]
+    [LoggerMessage(
+        EventId = 9005,
+        Level = LogLevel.Warning,
+        Message = "Declares a second node with the name {Node} at {Silo} dead, because this one is running"
+    )]
     private partial void LogSecond(string node, SiloAddress silo);
 }

@@ -1,8 +1,8 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Repeats an attempt at a fixed pace, without waiting for the earlier ones. TCP doubles its pauses while a link is down, so an attempt that began then
-/// notices the link's return seconds late. A new attempt notices it at once.
+/// Repeats an attempt at a fixed pace, without waiting for the earlier ones. TCP doubles its pauses while a link is
+/// down, so an attempt that began then notices the link's return seconds late. A new attempt notices it at once.
 /// </summary>
 internal static class OverlappingAttempts
 {
@@ -11,16 +11,24 @@ internal static class OverlappingAttempts
     /// <summary>After this time an attempt is cancelled. Enough for a slow link and a busy machine.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>Returns when an attempt has returned true. An exception of an attempt ends all, unless its time was up.</summary>
-    public static async Task UntilAsync(Func<CancellationToken, Task<bool>> attempt, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>
+    /// Returns when an attempt has returned true. An exception of an attempt ends all, unless its time was up.
+    /// </summary>
+    public static async Task UntilAsync(
+        Func<CancellationToken, Task<bool>> attempt,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            do
-                _ = RunAsync(over.Token);
-            while (await Task.WhenAny(done.Task, Task.Delay(Pace, time, over.Token)) != done.Task && !cancellationToken.IsCancellationRequested);
+            do _ = RunAsync(over.Token);
+            while (
+                await Task.WhenAny(done.Task, Task.Delay(Pace, time, over.Token)) != done.Task
+                && !cancellationToken.IsCancellationRequested
+            );
             await done.Task.WaitAsync(cancellationToken);
         }
         finally

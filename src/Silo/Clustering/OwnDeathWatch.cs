@@ -4,11 +4,17 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Looks for the silo's own death in the membership table, while its node is not ready. No other silo tells a dead one. Orleans reads the table only every
-/// 5 s, and less often after reads have failed.
+/// Looks for the silo's own death in the membership table, while its node is not ready. No other silo tells a dead one.
+/// Orleans reads the table only every 5 s, and less often after reads have failed.
 /// </summary>
 internal sealed class OwnDeathWatch(
-    DetachableTable table, IClusterView node, ILocalSiloDetails self, SiloLoss loss, TimeProvider time, ILogger<OwnDeathWatch> logger) : BackgroundLoop
+    DetachableTable table,
+    IClusterView node,
+    ILocalSiloDetails self,
+    SiloLoss loss,
+    TimeProvider time,
+    ILogger<OwnDeathWatch> logger
+) : BackgroundLoop
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -24,7 +30,8 @@ internal sealed class OwnDeathWatch(
         }
     }
 
-    private async Task<bool> IsReadyAsync(CancellationToken cancellationToken) => await node.GetReadinessAsync(readsSuffice: true, cancellationToken) is null;
+    private async Task<bool> IsReadyAsync(CancellationToken cancellationToken) =>
+        await node.GetReadinessAsync(readsSuffice: true, cancellationToken) is null;
 
     /// <summary>Whether the node is ready again, or dead.</summary>
     private async Task<bool> IsDecidedAsync(CancellationToken cancellationToken)
@@ -33,7 +40,10 @@ internal sealed class OwnDeathWatch(
             return true;
         try
         {
-            if ((await table.PeekAsync(cancellationToken)).TryGet(self.SiloAddress) is not { Item1.Status: SiloStatus.Dead })
+            if (
+                (await table.PeekAsync(cancellationToken)).TryGet(self.SiloAddress)
+                is not { Item1.Status: SiloStatus.Dead }
+            )
                 return false;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)

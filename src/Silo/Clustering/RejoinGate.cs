@@ -7,19 +7,29 @@ using Orleans.Configuration;
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Holds back the start of a silo that replaces a lost one, until it reaches the membership table and all active silos. Orleans would not let it in before.
-/// And once it had a row, the others would declare it dead again, or it would vote against silos that only it cannot reach.
+/// Holds back the start of a silo that replaces a lost one, until it reaches the membership table and all active silos.
+/// Orleans would not let it in before. And once it had a row, the others would declare it dead again, or it would vote
+/// against silos that only it cannot reach.
 /// </summary>
 internal sealed partial class RejoinGate(
-    DetachableTable table, ILocalSiloDetails self, IOptions<ClusterMembershipOptions> options, TimeProvider time, ILogger<RejoinGate> logger)
-    : ILifecycleParticipant<ISiloLifecycle>
+    DetachableTable table,
+    ILocalSiloDetails self,
+    IOptions<ClusterMembershipOptions> options,
+    TimeProvider time,
+    ILogger<RejoinGate> logger
+) : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>After the data directory is open, and before the silo takes its turn (<see cref="MembershipTurn"/>) and its name.</summary>
+    /// <summary>
+    /// After the data directory is open, and before the silo takes its turn (<see cref="MembershipTurn"/>) and its
+    /// name.
+    /// </summary>
     private const int Stage = ServiceLifecycleStage.RuntimeGrainServices - 2;
 
     private readonly Lock _gate = new();
 
-    /// <summary>The silo that did not answer last. It is asked first, so that the others get no connection for each attempt.</summary>
+    /// <summary>
+    /// The silo that did not answer last. It is asked first, so that the others get no connection for each attempt.
+    /// </summary>
     private volatile SiloAddress? _silent;
 
     private string? _logged;
@@ -29,7 +39,11 @@ internal sealed partial class RejoinGate(
     /// <exception cref="StartRefusedException">Another node has taken this node's name.</exception>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        await OverlappingAttempts.UntilAsync(attempt => IsOpenAsync(attempt, cancellationToken), time, cancellationToken);
+        await OverlappingAttempts.UntilAsync(
+            attempt => IsOpenAsync(attempt, cancellationToken),
+            time,
+            cancellationToken
+        );
         table.HurryJoin();
     }
 
@@ -39,14 +53,22 @@ internal sealed partial class RejoinGate(
         var awaited = "the membership table";
         try
         {
-            var rows = (await table.PeekAsync(attempt)).Members.Select(member => member.Item1).Where(row => row.Status != SiloStatus.Dead && !IsOwn(row)).ToList();
+            var rows = (await table.PeekAsync(attempt))
+                .Members.Select(member => member.Item1)
+                .Where(row => row.Status != SiloStatus.Dead && !IsOwn(row))
+                .ToList();
             if (rows.Find(row => row.SiloName == self.Name && HasHeartbeats(row)) is { } successor)
             {
-                throw new StartRefusedException($"node {self.Name} was replaced by a node of the same name at {successor.SiloAddress.Endpoint} on host {successor.HostName}; "
-                    + "each node needs a name of its own (--node)");
+                throw new StartRefusedException(
+                    $"node {self.Name} was replaced by a node of the same name at {successor.SiloAddress.Endpoint} "
+                        + $"on host {successor.HostName}; each node needs a name of its own (--node)"
+                );
             }
 
-            foreach (var row in rows.Where(row => row.Status == SiloStatus.Active && HasHeartbeats(row)).OrderByDescending(row => row.SiloAddress.Equals(_silent)))
+            foreach (
+                var row in rows.Where(row => row.Status == SiloStatus.Active && HasHeartbeats(row))
+                    .OrderByDescending(row => row.SiloAddress.Equals(_silent))
+            )
             {
                 (_silent, awaited) = (row.SiloAddress, $"node {row.SiloName} at {row.SiloAddress.Endpoint}");
                 await ReachAsync(row.SiloAddress.Endpoint, attempt);
@@ -58,20 +80,28 @@ internal sealed partial class RejoinGate(
         {
             if (!attempt.IsCancellationRequested)
                 Tell(awaited, exception.Message.ReplaceLineEndings(" "));
-            else if (!givenUp.IsCancellationRequested && time.GetElapsedTime(began) > OverlappingAttempts.Patience - OverlappingAttempts.Pace)
+            else if (
+                !givenUp.IsCancellationRequested
+                && time.GetElapsedTime(began) > OverlappingAttempts.Patience - OverlappingAttempts.Pace
+            )
                 Tell(awaited, "no answer");
             return false;
         }
     }
 
     /// <summary>Whether the row is that of an earlier silo of this process.</summary>
-    private bool IsOwn(MembershipEntry row) => row.SiloAddress.Endpoint.Equals(self.SiloAddress.Endpoint) && row.HostName == self.DnsHostName;
+    private bool IsOwn(MembershipEntry row) =>
+        row.SiloAddress.Endpoint.Equals(self.SiloAddress.Endpoint) && row.HostName == self.DnsHostName;
 
-    /// <summary>A silo without heartbeats may be gone with its host, and no other may be left to declare it dead. Orleans lets a joining silo do that.</summary>
+    /// <summary>
+    /// A silo without heartbeats may be gone with its host, and no other may be left to declare it dead. Orleans lets a
+    /// joining silo do that.
+    /// </summary>
     private bool HasHeartbeats(MembershipEntry row)
     {
         var lastSign = row.IAmAliveTime > row.StartTime ? row.IAmAliveTime : row.StartTime;
-        return time.GetUtcNow().UtcDateTime - lastSign <= options.Value.IAmAliveTablePublishTimeout * options.Value.NumMissedTableIAmAliveLimit;
+        return time.GetUtcNow().UtcDateTime - lastSign
+            <= options.Value.IAmAliveTablePublishTimeout * options.Value.NumMissedTableIAmAliveLimit;
     }
 
     /// <summary>A handshake needs both directions of the link.</summary>
@@ -93,6 +123,10 @@ internal sealed partial class RejoinGate(
         LogWaiting(self.Name, awaited, problem);
     }
 
-    [LoggerMessage(EventId = 9201, Level = LogLevel.Warning, Message = "Node {Node} joins again as soon as it reaches {Awaited}: {Problem}")]
+    [LoggerMessage(
+        EventId = 9201,
+        Level = LogLevel.Warning,
+        Message = "Node {Node} joins again as soon as it reaches {Awaited}: {Problem}"
+    )]
     private partial void LogWaiting(string node, string awaited, string problem);
 }

@@ -13,7 +13,9 @@ internal enum SiloAnswer
     /// <summary>The silo answered.</summary>
     Itself,
 
-    /// <summary>The address refuses connections, or another silo answered, so the silo's process no longer listens there.</summary>
+    /// <summary>
+    /// The address refuses connections, or another silo answered, so the silo's process no longer listens there.
+    /// </summary>
     Gone,
 }
 
@@ -46,7 +48,8 @@ internal sealed class SiloCall(Serializer<SiloGreeting> greetings)
         {
             return SiloAnswer.Gone;
         }
-        catch (Exception exception) when (exception is IOException or SocketException or OperationCanceledException or SerializerException)
+        catch (Exception exception)
+            when (exception is IOException or SocketException or OperationCanceledException or SerializerException)
         {
             return SiloAnswer.Silence;
         }

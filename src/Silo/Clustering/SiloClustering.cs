@@ -12,15 +12,19 @@ namespace GrainDb.Silo.Clustering;
 public static class SiloClustering
 {
     /// <summary>
-    /// Places of grains that a node remembers: several for each range and open transaction. Orleans' default of a million would cost an idle node a
-    /// sixth of its processor time, because the dashboard counts the cache every second, and that walks through all its buckets.
+    /// Places of grains that a node remembers: several for each range and open transaction. Orleans' default of a
+    /// million would cost an idle node a sixth of its processor time, because the dashboard counts the cache every
+    /// second, and that walks through all its buckets.
     /// </summary>
     private const int DirectoryCacheSize = 20_000;
 
     /// <summary>Part of the identity of stored Orleans state, so it never changes.</summary>
     public const string ServiceId = "graindb";
 
-    /// <summary>Period of heartbeats in tables that do not know which processes exist. After three missing heartbeats a row is stale.</summary>
+    /// <summary>
+    /// Period of heartbeats in tables that do not know which processes exist. After three missing heartbeats a row is
+    /// stale.
+    /// </summary>
     internal static readonly TimeSpan ExternalHeartbeat = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a silo tries to join before the process ends with the reason.</summary>
@@ -29,7 +33,9 @@ public static class SiloClustering
     /// <summary>Timeout of calls. Not shorter than the longest timeout of a request, 60 s.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>By default each silo tells all others its load every second. No grain of ours is placed by load.</summary>
+    /// <summary>
+    /// By default each silo tells all others its load every second. No grain of ours is placed by load.
+    /// </summary>
     private static readonly TimeSpan LoadReportInterval = TimeSpan.FromSeconds(30);
 
     public static ISiloBuilder AddGrainDbClustering(this ISiloBuilder silo, NodePlan plan)
@@ -44,7 +50,8 @@ public static class SiloClustering
             options.SiloPort = plan.SiloPort;
             options.GatewayPort = plan.GatewayPort;
             options.SiloListeningEndpoint = new IPEndPoint(plan.Address, plan.SiloPort); // never on every interface
-            options.GatewayListeningEndpoint = plan.GatewayPort == 0 ? null : new IPEndPoint(plan.Address, plan.GatewayPort);
+            options.GatewayListeningEndpoint =
+                plan.GatewayPort == 0 ? null : new IPEndPoint(plan.Address, plan.GatewayPort);
         });
         silo.Configure<ClusterMembershipOptions>(options =>
         {
@@ -57,21 +64,27 @@ public static class SiloClustering
             options.TableRefreshTimeout = TimeSpan.FromSeconds(5);
             options.MaxJoinAttemptTime = MaxJoinTime;
 
-            // Orleans counts this time from the start of the process, so on a busy host the others would declare a slow silo dead. Without it no silo waits
-            // for long: one that gives up says so, and no other waits for one that was killed.
+            // Orleans counts this time from the start of the process, so on a busy host the others would declare a slow
+            // silo dead. Without it no silo waits for long: one that gives up says so, and no other waits for one that
+            // was killed.
             options.EvictWhenMaxJoinAttemptTimeExceeded = false;
             if (plan.Membership is MembershipChoice.InPostgres or MembershipChoice.InRedis)
                 options.IAmAliveTablePublishTimeout = ExternalHeartbeat;
         });
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = ResponseTimeout);
         silo.ReplaceStalledConnections();
-        silo.Configure<DeploymentLoadPublisherOptions>(options => options.DeploymentLoadPublisherRefreshTime = LoadReportInterval);
-        silo.Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false); // only the dashboard has one, and the check wakes an idle node twice a second
-        silo.UseSiloMetadata(new Dictionary<string, string>
-        {
-            ["region"] = plan.Node.Region,
-            ["weight"] = plan.Node.Weight.ToString("R", CultureInfo.InvariantCulture),
-        });
+        silo.Configure<DeploymentLoadPublisherOptions>(options =>
+            options.DeploymentLoadPublisherRefreshTime = LoadReportInterval
+        );
+        // Only the dashboard has one, and the check wakes an idle node twice a second.
+        silo.Configure<StatelessWorkerOptions>(options => options.RemoveIdleWorkers = false);
+        silo.UseSiloMetadata(
+            new Dictionary<string, string>
+            {
+                ["region"] = plan.Node.Region,
+                ["weight"] = plan.Node.Weight.ToString("R", CultureInfo.InvariantCulture),
+            }
+        );
         AddDirectory(silo);
         AddMembership(silo, plan);
         AddComeback(silo.Services, plan);
@@ -84,8 +97,11 @@ public static class SiloClustering
         silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
 
-        // This lease would delay the ranges of a crashed silo, to make second activations less likely. Epochs make those harmless, so there is no need to wait.
-        silo.Configure<GrainDirectoryOptions>(options => (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize));
+        // This lease would delay the ranges of a crashed silo, to make second activations less likely. Epochs make
+        // those harmless, so there is no need to wait.
+        silo.Configure<GrainDirectoryOptions>(options =>
+            (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize)
+        );
     }
 
     private static void AddMembership(ISiloBuilder silo, NodePlan plan)
@@ -96,8 +112,13 @@ public static class SiloClustering
                 silo.UseFileMembership(directory, hasOtherProcesses: !plan.IsEmbedded);
                 break;
             case MembershipChoice.InPostgres(var connection):
-                silo.Services.AddSingleton(_ => PostgresMembership.Connect(connection)); // the container closes its connections
-                silo.UseAdoNetClustering(builder => builder.Configure<NpgsqlDataSource>((options, source) => (options.Invariant, options.DataSource) = ("Npgsql", source)));
+                // The container closes its connections.
+                silo.Services.AddSingleton(_ => PostgresMembership.Connect(connection));
+                silo.UseAdoNetClustering(builder =>
+                    builder.Configure<NpgsqlDataSource>(
+                        (options, source) => (options.Invariant, options.DataSource) = ("Npgsql", source)
+                    )
+                );
                 break;
             case MembershipChoice.InRedis(var connection):
                 silo.UseRedisClustering(options => options.ConfigurationOptions = RedisMembership.Options(connection));
@@ -112,7 +133,10 @@ public static class SiloClustering
         WrapTable(silo.Services, plan.Membership);
     }
 
-    /// <summary>Adds what a node needs to notice its loss and to join again. The nodes of an embedded cluster all begin anew, and no link lies between them.</summary>
+    /// <summary>
+    /// Adds what a node needs to notice its loss and to join again. The nodes of an embedded cluster all begin anew,
+    /// and no link lies between them.
+    /// </summary>
     private static void AddComeback(IServiceCollection services, NodePlan plan)
     {
         var loss = new SiloLoss();
@@ -121,30 +145,53 @@ public static class SiloClustering
             return;
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OwnDeathWatch>();
         if (plan.IsComeback)
-            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => ActivatorUtilities.CreateInstance<RejoinGate>(provider, TimeProvider.System));
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+                ActivatorUtilities.CreateInstance<RejoinGate>(provider, TimeProvider.System)
+            );
     }
 
-    /// <summary>Wraps the membership table in <see cref="DetachableTable"/>, and that in <see cref="OneNodePerName"/>. The cluster's own table guards the names itself.</summary>
+    /// <summary>
+    /// Wraps the membership table in <see cref="DetachableTable"/>, and that in <see cref="OneNodePerName"/>. The
+    /// cluster's own table guards the names itself.
+    /// </summary>
     private static void WrapTable(IServiceCollection services, MembershipChoice membership)
     {
         const string Inner = "inner";
         var table = services.Last(service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
-        services.Add(table.ImplementationFactory is { } create
-            ? new ServiceDescriptor(typeof(IMembershipTable), Inner, (provider, _) => create(provider), ServiceLifetime.Singleton)
-            : new ServiceDescriptor(typeof(IMembershipTable), Inner, table.ImplementationType!, ServiceLifetime.Singleton));
+        services.Add(
+            table.ImplementationFactory is { } create
+                ? new ServiceDescriptor(
+                    typeof(IMembershipTable),
+                    Inner,
+                    (provider, _) => create(provider),
+                    ServiceLifetime.Singleton
+                )
+                : new ServiceDescriptor(
+                    typeof(IMembershipTable),
+                    Inner,
+                    table.ImplementationType!,
+                    ServiceLifetime.Singleton
+                )
+        );
         services.AddSingleton(provider => new DetachableTable(
             provider.GetRequiredKeyedService<IMembershipTable>(Inner),
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             () => provider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot,
-            provider.GetRequiredService<SiloLoss>()));
+            provider.GetRequiredService<SiloLoss>()
+        ));
         services.AddSingleton<SiloCall>();
-        services.AddSingleton<IMembershipTable>(provider => membership is MembershipChoice.Own ? provider.GetRequiredService<DetachableTable>() : new OneNodePerName(
-            provider.GetRequiredService<DetachableTable>(),
-            isProcessKnown: membership is MembershipChoice.InDirectory,
-            provider.GetRequiredService<ILocalSiloDetails>(),
-            provider.GetRequiredService<SiloCall>(),
-            TimeProvider.System,
-            provider.GetRequiredService<ILogger<OneNodePerName>>()));
+        services.AddSingleton<IMembershipTable>(provider =>
+            membership is MembershipChoice.Own
+                ? provider.GetRequiredService<DetachableTable>()
+                : new OneNodePerName(
+                    provider.GetRequiredService<DetachableTable>(),
+                    isProcessKnown: membership is MembershipChoice.InDirectory,
+                    provider.GetRequiredService<ILocalSiloDetails>(),
+                    provider.GetRequiredService<SiloCall>(),
+                    TimeProvider.System,
+                    provider.GetRequiredService<ILogger<OneNodePerName>>()
+                )
+        );
     }
 }

@@ -1,15 +1,16 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Checks every <see cref="Interval"/> whether the process of a member has ended, and makes Orleans refresh the membership. Without it Orleans notices a
-/// killed process only seconds later, by failed probes or its next refresh.
+/// Checks every <see cref="Interval"/> whether the process of a member has ended, and makes Orleans refresh the
+/// membership. Without it Orleans notices a killed process only seconds later, by failed probes or its next refresh.
 /// </summary>
 public sealed partial class SiloDeathWatch(
     SiloLiveness liveness,
     ILocalSiloDetails self,
     IClusterMembershipService membership,
     TimeProvider time,
-    ILogger<SiloDeathWatch> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    ILogger<SiloDeathWatch> logger
+) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
@@ -55,7 +56,10 @@ public sealed partial class SiloDeathWatch(
         try
         {
             var hasEnded = membership.CurrentSnapshot.Members.Values.Any(member =>
-                member.Status != SiloStatus.Dead && !member.SiloAddress.Equals(self.SiloAddress) && !liveness.IsRunning(member.SiloAddress));
+                member.Status != SiloStatus.Dead
+                && !member.SiloAddress.Equals(self.SiloAddress)
+                && !liveness.IsRunning(member.SiloAddress)
+            );
             if (hasEnded)
                 await membership.Refresh(default, _stopped.Token); // the table declares such silos dead when it is read
         }
@@ -65,7 +69,10 @@ public sealed partial class SiloDeathWatch(
         }
     }
 
-    [LoggerMessage(EventId = 9002, Level = LogLevel.Warning, Message = "Cannot check whether processes of other nodes have ended; "
-        + "they are noticed some seconds later")]
+    [LoggerMessage(
+        EventId = 9002,
+        Level = LogLevel.Warning,
+        Message = "Cannot check whether processes of other nodes have ended; " + "they are noticed some seconds later"
+    )]
     private partial void LogCannotCheck(Exception exception);
 }

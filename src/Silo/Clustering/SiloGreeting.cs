@@ -1,8 +1,8 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// The first message that a silo sends on a connection, Orleans' <c>ConnectionPreamble</c>. That type is internal to Orleans, so this one reads the same
-/// member by its id: the silo's address with its generation.
+/// The first message that a silo sends on a connection, Orleans' <c>ConnectionPreamble</c>. That type is internal to
+/// Orleans, so this one reads the same member by its id: the silo's address with its generation.
 /// </summary>
 [GenerateSerializer]
 internal sealed class SiloGreeting

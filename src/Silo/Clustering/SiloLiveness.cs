@@ -1,9 +1,11 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Knows which silos of a membership directory have a process. Each silo locks its own file, <c>silos/ADDRESS.alive</c>, before it writes its row, and keeps
-/// the lock until its process ends. Then the operating system releases it. So a free lock proves that the silo has ended. A taken lock only proves that the
-/// process exists. It may be stopped or cut off, which Orleans' probes find out. The address contains a generation, so each file has only one owner.
+/// Knows which silos of a membership directory have a process. Each silo locks its own file,
+/// <c>silos/ADDRESS.alive</c>, before it writes its row, and keeps the lock until its process ends. Then the operating
+/// system releases it. So a free lock proves that the silo has ended. A taken lock only proves that the process exists.
+/// It may be stopped or cut off, which Orleans' probes find out. The address contains a generation, so each file has
+/// only one owner.
 /// </summary>
 public sealed class SiloLiveness(string directory)
 {
@@ -11,8 +13,13 @@ public sealed class SiloLiveness(string directory)
 
     private readonly string _directory = System.IO.Path.Combine(directory, "silos");
 
-    /// <summary>Takes the silo's lock until the result is disposed. The caller has the table's lock, which protects the files in this directory.</summary>
-    /// <exception cref="IOException">The silo is already running, or file locks have no effect in this directory.</exception>
+    /// <summary>
+    /// Takes the silo's lock until the result is disposed. The caller has the table's lock, which protects the files in
+    /// this directory.
+    /// </summary>
+    /// <exception cref="IOException">
+    /// The silo is already running, or file locks have no effect in this directory.
+    /// </exception>
     public FileLock Hold(SiloAddress silo)
     {
         Directory.CreateDirectory(_directory);
@@ -21,7 +28,10 @@ public sealed class SiloLiveness(string directory)
         if (!FileLock.IsHeld(path))
         {
             held.Dispose();
-            throw new IOException($"file locks have no effect in {_directory}: use a local file system, and leave DOTNET_SYSTEM_IO_DISABLEFILELOCKING unset");
+            throw new IOException(
+                $"file locks have no effect in {_directory}: "
+                    + "use a local file system, and leave DOTNET_SYSTEM_IO_DISABLEFILELOCKING unset"
+            );
         }
 
         return held;
@@ -29,14 +39,20 @@ public sealed class SiloLiveness(string directory)
 
     public bool IsRunning(SiloAddress silo) => FileLock.IsHeld(PathOf(silo));
 
-    public bool IsAnyRunning() => Directory.Exists(_directory) && Directory.EnumerateFiles(_directory, "*" + Suffix).Any(FileLock.IsHeld);
+    public bool IsAnyRunning() =>
+        Directory.Exists(_directory) && Directory.EnumerateFiles(_directory, "*" + Suffix).Any(FileLock.IsHeld);
 
     /// <summary>Deletes the files of silos that have ended. The caller has the table's lock.</summary>
     public void Sweep()
     {
         if (!Directory.Exists(_directory))
             return;
-        foreach (var path in Directory.EnumerateFiles(_directory, "*" + Suffix).Where(path => !FileLock.IsHeld(path)).ToList())
+        foreach (
+            var path in Directory
+                .EnumerateFiles(_directory, "*" + Suffix)
+                .Where(path => !FileLock.IsHeld(path))
+                .ToList()
+        )
             File.Delete(path);
     }
 

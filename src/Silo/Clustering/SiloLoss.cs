@@ -1,8 +1,8 @@
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
-/// Notes that a silo cannot go on, and why. It replaces Orleans' handler of fatal errors, which aborts the process. The process builds a new silo instead
-/// (docs/adr/0028-comeback.md).
+/// Notes that a silo cannot go on, and why. It replaces Orleans' handler of fatal errors, which aborts the process. The
+/// process builds a new silo instead (docs/adr/0028-comeback.md).
 /// </summary>
 internal sealed class SiloLoss : IFatalErrorHandler
 {
@@ -21,7 +21,9 @@ internal sealed class SiloLoss : IFatalErrorHandler
     public bool IsUnexpected(Exception exception) => true;
 
     public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) =>
-        Report(context?.StartsWith(OrleansDeath, StringComparison.Ordinal) == true
-            ? DeclaredDead
-            : $"Orleans failed in {sender?.GetType().Name}.{context}: {exception}".ReplaceLineEndings(" "));
+        Report(
+            context?.StartsWith(OrleansDeath, StringComparison.Ordinal) == true
+                ? DeclaredDead
+                : $"Orleans failed in {sender?.GetType().Name}.{context}: {exception}".ReplaceLineEndings(" ")
+        );
 }

@@ -4,8 +4,8 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.CommandLine;
 
 /// <summary>
-/// Converts the arguments to settings. It only checks that each option is known, has one value and is given once. <see cref="ServerOptionsReader"/>
-/// checks the values, for command line, environment and files alike.
+/// Converts the arguments to settings. It only checks that each option is known, has one value and is given once.
+/// <see cref="ServerOptionsReader"/> checks the values, for command line, environment and files alike.
 /// </summary>
 public static class CommandLineParser
 {
@@ -23,16 +23,30 @@ public static class CommandLineParser
         {
             ["wal", ..] => ParseWal(args),
             ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data),
-            ["migrate-membership", ..] => ParseFounding(args, isMigration: true, Settings.Data, Settings.Node, Settings.Region),
+            ["migrate-membership", ..] => ParseFounding(
+                args,
+                isMigration: true,
+                Settings.Data,
+                Settings.Node,
+                Settings.Region
+            ),
             _ => ParseServe(args),
         };
     }
 
-    private static Invocation.Found ParseFounding(IReadOnlyList<string> args, bool isMigration, params Setting[] options)
+    private static Invocation.Found ParseFounding(
+        IReadOnlyList<string> args,
+        bool isMigration,
+        params Setting[] options
+    )
     {
         var where = ParseServe([.. args.Skip(1)]);
-        return Settings.All.Except(options).FirstOrDefault(setting => where.Settings.ContainsKey(setting.Key)) is { } other
-            ? throw new StartRefusedException($"{args[0]} {other.Option}: takes only {string.Join(", ", options.Select(option => option.Option))} and {ConfigOption}")
+        return
+            Settings.All.Except(options).FirstOrDefault(setting => where.Settings.ContainsKey(setting.Key)) is { } other
+            ? throw new StartRefusedException(
+                $"{args[0]} {other.Option}: "
+                    + $"takes only {string.Join(", ", options.Select(option => option.Option))} and {ConfigOption}"
+            )
             : new Invocation.Found(where, isMigration);
     }
 

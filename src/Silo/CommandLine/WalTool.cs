@@ -14,9 +14,12 @@ public static class WalTool
 
     /// <summary>Returns <see cref="ExitCode.Failed"/> if the log is damaged.</summary>
     public static int Verify(string directory, TextWriter output) =>
-        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output) == 0 ? ExitCode.Success : ExitCode.Failed;
+        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output) == 0
+            ? ExitCode.Success
+            : ExitCode.Failed;
 
-    private static string Existing(string directory) => Directory.Exists(directory)
-        ? directory
-        : throw new StartRefusedException($"wal: there is no directory '{directory}'");
+    private static string Existing(string directory) =>
+        Directory.Exists(directory)
+            ? directory
+            : throw new StartRefusedException($"wal: there is no directory '{directory}'");
 }

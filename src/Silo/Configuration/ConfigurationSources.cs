@@ -3,7 +3,8 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Loads the configuration from <c>./appsettings.json</c>, <c>--config FILE</c> and the environment. Later sources win, and the command line wins over all.
+/// Loads the configuration from <c>./appsettings.json</c>, <c>--config FILE</c> and the environment. Later sources win,
+/// and the command line wins over all.
 /// </summary>
 public static class ConfigurationSources
 {
@@ -33,7 +34,8 @@ public static class ConfigurationSources
             _ = new ConfigurationBuilder().AddJsonFile(path).Build();
             builder.AddJsonFile(path);
         }
-        catch (Exception exception) when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
             var reason = (exception.InnerException ?? exception).Message.ReplaceLineEndings(" ");
             throw new StartRefusedException($"{name}: cannot be read: {reason}", exception);

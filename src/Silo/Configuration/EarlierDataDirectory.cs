@@ -1,8 +1,8 @@
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Finds a database in the place of earlier versions. There <c>dotnet run --project src/Silo</c> ran in the project's directory, so the default data
-/// directory was <c>src/Silo/data</c>. Now it is <c>data</c> in the current directory.
+/// Finds a database in the place of earlier versions. There <c>dotnet run --project src/Silo</c> ran in the project's
+/// directory, so the default data directory was <c>src/Silo/data</c>. Now it is <c>data</c> in the current directory.
 /// </summary>
 public static class EarlierDataDirectory
 {
@@ -18,14 +18,21 @@ public static class EarlierDataDirectory
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(errors);
         var earlier = Path.Combine(workingDirectory, Earlier);
-        if (options.DataDirectory != Path.Combine(workingDirectory, Chosen) || Directory.Exists(options.DataDirectory) || !HoldsDatabase(earlier))
+        if (
+            options.DataDirectory != Path.Combine(workingDirectory, Chosen)
+            || Directory.Exists(options.DataDirectory)
+            || !HoldsDatabase(earlier)
+        )
             return options;
-        errors.WriteLine($"graindb: {options.DataDirectory} does not exist, so this uses the database in {earlier}; "
-            + $"move it there, or name it with {Settings.Data.Option}");
+        errors.WriteLine(
+            $"graindb: {options.DataDirectory} does not exist, so this uses the database in {earlier}; "
+                + $"move it there, or name it with {Settings.Data.Option}"
+        );
         return options with { Values = options.Values.With(Settings.Data, earlier, isGiven: false) };
     }
 
     /// <summary>Every node has a <c>node.json</c> in the directory of its name.</summary>
     private static bool HoldsDatabase(string directory) =>
-        Directory.Exists(directory) && Directory.EnumerateDirectories(directory).Any(node => File.Exists(Path.Combine(node, "node.json")));
+        Directory.Exists(directory)
+        && Directory.EnumerateDirectories(directory).Any(node => File.Exists(Path.Combine(node, "node.json")));
 }

@@ -5,8 +5,8 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Finds free ports, because Orleans needs to know its port before it binds it. If another process takes the port in between, the start fails with
-/// the usual message for a port in use.
+/// Finds free ports, because Orleans needs to know its port before it binds it. If another process takes the port in
+/// between, the start fails with the usual message for a port in use.
 /// </summary>
 public static class FreePorts
 {
@@ -49,7 +49,10 @@ public static class FreePorts
         }
         catch (SocketException exception)
         {
-            throw new StartRefusedException($"{setting} {port}: cannot be bound on {address}: {exception.Message}", exception);
+            throw new StartRefusedException(
+                $"{setting} {port}: cannot be bound on {address}: {exception.Message}",
+                exception
+            );
         }
     }
 }

@@ -18,9 +18,16 @@ public sealed record HttpBinding(string Host, IPAddress? Address, int Port)
     public bool IsLoopback => Address is null || IPAddress.IsLoopback(Address);
 
     /// <summary>The URL in the ready line.</summary>
-    public string Url => Host.Contains(':', StringComparison.Ordinal) ? $"{Scheme}://[{Host}]:{Port}" : $"{Scheme}://{Host}:{Port}";
+    public string Url =>
+        Host.Contains(':', StringComparison.Ordinal) ? $"{Scheme}://[{Host}]:{Port}" : $"{Scheme}://{Host}:{Port}";
 
-    /// <summary>The URL in the list of nodes. A wildcard would be the same for all nodes, so the node's own address replaces it where it includes that.</summary>
+    /// <summary>
+    /// The URL in the list of nodes. A wildcard would be the same for all nodes, so the node's own address replaces it
+    /// where it includes that.
+    /// </summary>
     internal string UrlAt(IPAddress own) =>
-        IPAddress.IPv6Any.Equals(Address) || (IPAddress.Any.Equals(Address) && own.AddressFamily == Address.AddressFamily) ? (this with { Host = own.ToString() }).Url : Url;
+        IPAddress.IPv6Any.Equals(Address)
+        || (IPAddress.Any.Equals(Address) && own.AddressFamily == Address.AddressFamily)
+            ? (this with { Host = own.ToString() }).Url
+            : Url;
 }

@@ -3,16 +3,16 @@ namespace GrainDb.Silo.Configuration;
 /// <summary>The command that the command line names.</summary>
 public abstract record Invocation
 {
-    private Invocation()
-    {
-    }
+    private Invocation() { }
 
     /// <summary>Run the server, as an embedded cluster or as one node.</summary>
     /// <param name="Settings">Text of the settings on the command line, by key.</param>
     /// <param name="ConfigFile">The file of <c>--config</c>.</param>
     public sealed record Serve(IReadOnlyDictionary<string, string> Settings, string? ConfigFile) : Invocation;
 
-    /// <summary>Prepare a new database, or change a node of an existing one over to the cluster's own membership.</summary>
+    /// <summary>
+    /// Prepare a new database, or change a node of an existing one over to the cluster's own membership.
+    /// </summary>
     /// <param name="Where">Names the data directory, and for a change the node.</param>
     /// <param name="IsMigration">Whether the database exists.</param>
     public sealed record Found(Serve Where, bool IsMigration) : Invocation;

@@ -3,9 +3,7 @@ namespace GrainDb.Silo.Configuration;
 /// <summary>The membership table that the nodes share.</summary>
 public abstract record MembershipChoice
 {
-    private MembershipChoice()
-    {
-    }
+    private MembershipChoice() { }
 
     /// <summary>The text of the setting, without secrets.</summary>
     public abstract string Redacted { get; }

@@ -23,10 +23,16 @@ public sealed record OwnHost(string Name, IPAddress Address)
             throw new FormatException("must be an IP address or a host name");
         try
         {
-            address = Dns.GetHostAddresses(text).OrderBy(IPAddress.IsLoopback).ThenBy(found => found.AddressFamily != AddressFamily.InterNetwork).First();
+            address = Dns.GetHostAddresses(text)
+                .OrderBy(IPAddress.IsLoopback)
+                .ThenBy(found => found.AddressFamily != AddressFamily.InterNetwork)
+                .First();
             return !IPAddress.IsLoopback(address) || text.Equals("localhost", StringComparison.OrdinalIgnoreCase)
                 ? new OwnHost(text, address)
-                : throw new FormatException($"the name stands for {address} here, which no other host reaches; correct /etc/hosts, or give the address");
+                : throw new FormatException(
+                    $"the name stands for {address} here, which no other host reaches; "
+                        + "correct /etc/hosts, or give the address"
+                );
         }
         catch (Exception exception) when (exception is SocketException or InvalidOperationException)
         {
@@ -35,5 +41,6 @@ public sealed record OwnHost(string Name, IPAddress Address)
     }
 
     /// <summary><c>HOST:PORT</c>.</summary>
-    public string WithPort(int port) => Name.Contains(':', StringComparison.Ordinal) ? $"[{Name}]:{port}" : $"{Name}:{port}";
+    public string WithPort(int port) =>
+        Name.Contains(':', StringComparison.Ordinal) ? $"[{Name}]:{port}" : $"{Name}:{port}";
 }

@@ -5,24 +5,37 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Reads the services that sagas can call over HTTP. <c>SagaTargets</c> lists the permitted schemes, hosts and ports. <c>SagaServices</c> has the services by
-/// name, each with <c>Url</c>, <c>Actions</c> and <c>QuotedKeys</c>. <c>Actions</c> maps each action to the one that undoes it, or to an empty text for none.
+/// Reads the services that sagas can call over HTTP. <c>SagaTargets</c> lists the permitted schemes, hosts and ports.
+/// <c>SagaServices</c> has the services by name, each with <c>Url</c>, <c>Actions</c> and <c>QuotedKeys</c>.
+/// <c>Actions</c> maps each action to the one that undoes it, or to an empty text for none.
 /// </summary>
 internal static class SagaServiceRules
 {
     private static readonly string[] SettingsOfService = ["Url", "Actions", "QuotedKeys"];
 
-    public static IReadOnlySet<string> ReadTargets(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-        .Select(target => Uri.TryCreate(target, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
-            && url.PathAndQuery == "/" && url.UserInfo.Length == 0 && url.Fragment.Length == 0 && url.Host.Length > 0
-                ? SagaHttpOptions.TargetOf(url)
-                : throw new FormatException("each must be http://HOST:PORT or https://HOST:PORT"))
-        .ToHashSet();
+    public static IReadOnlySet<string> ReadTargets(string text) =>
+        text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(target =>
+                Uri.TryCreate(target, UriKind.Absolute, out var url)
+                && url.Scheme is "http" or "https"
+                && url.PathAndQuery == "/"
+                && url.UserInfo.Length == 0
+                && url.Fragment.Length == 0
+                && url.Host.Length > 0
+                    ? SagaHttpOptions.TargetOf(url)
+                    : throw new FormatException("each must be http://HOST:PORT or https://HOST:PORT")
+            )
+            .ToHashSet();
 
-    public static IReadOnlyList<HttpServiceOptions> ReadServices(IConfigurationSection section, IReadOnlySet<string> targets)
+    public static IReadOnlyList<HttpServiceOptions> ReadServices(
+        IConfigurationSection section,
+        IReadOnlySet<string> targets
+    )
     {
         var services = section.GetChildren().Select(child => ReadService(child, targets)).ToList();
-        return services.Count <= HttpServiceOptions.MaxServices ? services : throw Refused(section, $"{services.Count} services: at most {HttpServiceOptions.MaxServices}");
+        return services.Count <= HttpServiceOptions.MaxServices
+            ? services
+            : throw Refused(section, $"{services.Count} services: at most {HttpServiceOptions.MaxServices}");
     }
 
     private static HttpServiceOptions ReadService(IConfigurationSection service, IReadOnlySet<string> targets)
@@ -33,7 +46,14 @@ internal static class SagaServiceRules
             throw Refused(service, "this is a service of GrainDb itself, take another name");
         if (!Uri.TryCreate(service["Url"], UriKind.Absolute, out var url))
             throw Refused(service, "needs Url, http:// or https://");
-        var actions = service.GetSection("Actions").GetChildren().ToDictionary(action => action.Key, action => string.IsNullOrEmpty(action.Value) ? null : action.Value, StringComparer.Ordinal);
+        var actions = service
+            .GetSection("Actions")
+            .GetChildren()
+            .ToDictionary(
+                action => action.Key,
+                action => string.IsNullOrEmpty(action.Value) ? null : action.Value,
+                StringComparer.Ordinal
+            );
         var isQuoted = false;
         if (service["QuotedKeys"] is { } quoted && !bool.TryParse(quoted, out isQuoted))
             throw Refused(service.GetSection("QuotedKeys"), $"'{quoted}' must be true or false");
@@ -42,8 +62,13 @@ internal static class SagaServiceRules
             throw Refused(service, problem);
         return targets.Contains(SagaHttpOptions.TargetOf(url))
             ? options
-            : throw Refused(service, $"{SagaHttpOptions.TargetOf(url)} is not among {Setting.Section}:{Settings.SagaTargets.Key}, the targets that may be called");
+            : throw Refused(
+                service,
+                $"{SagaHttpOptions.TargetOf(url)} is not among {Setting.Section}:{Settings.SagaTargets.Key}, "
+                    + "the targets that may be called"
+            );
     }
 
-    private static StartRefusedException Refused(IConfigurationSection where, string why) => new($"{where.Path}: {why}");
+    private static StartRefusedException Refused(IConfigurationSection where, string why) =>
+        new($"{where.Path}: {why}");
 }

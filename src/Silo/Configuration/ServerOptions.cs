@@ -14,8 +14,14 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>Address and port of HTTP.</summary>
     public HttpBinding Http => Values.Get(Settings.Http);
 
-    /// <summary>Whether HTTP requests need an API key. They do unless all addresses of the node are of loopback, or of the network that the operator has opened.</summary>
-    public bool RequiresKeys => Values.Get(Settings.Auth) == "keys" || !IsOpen(Http.Address) || !IsOpen(Values.Find(Settings.Advertise)?.Address);
+    /// <summary>
+    /// Whether HTTP requests need an API key. They do unless all addresses of the node are of loopback, or of the
+    /// network that the operator has opened.
+    /// </summary>
+    public bool RequiresKeys =>
+        Values.Get(Settings.Auth) == "keys"
+        || !IsOpen(Http.Address)
+        || !IsOpen(Values.Find(Settings.Advertise)?.Address);
 
     /// <summary>Whether health probes need no API key although other requests do.</summary>
     public bool HasOpenProbes => Values.Get(Settings.Probes) == "open";
@@ -30,8 +36,8 @@ public abstract record ServerOptions(SettingValues Values)
     public string? TlsKey => Values.Get(Settings.TlsKey);
 
     /// <summary>
-    /// Further names of this server that requests can have in <c>Host</c>, besides loopback names and that of <see cref="Http"/>.
-    /// <c>*.example.com</c> includes all names below it.
+    /// Further names of this server that requests can have in <c>Host</c>, besides loopback names and that of
+    /// <see cref="Http"/>. <c>*.example.com</c> includes all names below it.
     /// </summary>
     public IReadOnlyList<string> AllowedHosts => Values.Get(Settings.AllowedHosts);
 
@@ -40,11 +46,12 @@ public abstract record ServerOptions(SettingValues Values)
 
     public int MaxValueBytes => Values.Get(Settings.MaxValueBytes);
 
-    public ReplicationOptions Replication => ReplicationOptions.Default with
-    {
-        MaxRetainedBytes = Megabytes(Settings.RetainedLogMegabytes),
-        MaxSnapshotBytesPerSecond = Megabytes(Settings.SnapshotMegabytesPerSecond),
-    };
+    public ReplicationOptions Replication =>
+        ReplicationOptions.Default with
+        {
+            MaxRetainedBytes = Megabytes(Settings.RetainedLogMegabytes),
+            MaxSnapshotBytesPerSecond = Megabytes(Settings.SnapshotMegabytesPerSecond),
+        };
 
     public long CheckpointBytesPerSecond => Megabytes(Settings.CheckpointMegabytesPerSecond);
 
@@ -76,12 +83,19 @@ public abstract record ServerOptions(SettingValues Values)
     /// <summary>The OpenTelemetry collector; null for none.</summary>
     public Uri? OtlpEndpoint => Values.Get(Settings.OtlpEndpoint);
 
-    /// <summary>How long a node that is cut off accepts the API keys that it knows. A whole region must go on for longer than a single node.</summary>
-    public TimeSpan MaxKeyAge(bool hasRegions) => Values.Get(Settings.StaleKeySeconds) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds)
+    /// <summary>
+    /// How long a node that is cut off accepts the API keys that it knows. A whole region must go on for longer than a
+    /// single node.
+    /// </summary>
+    public TimeSpan MaxKeyAge(bool hasRegions) =>
+        Values.Get(Settings.StaleKeySeconds) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds)
         : hasRegions ? TimeSpan.FromHours(24)
         : TimeSpan.FromMinutes(5);
 
-    private bool IsOpen(IPAddress? address) => address is null || IPAddress.IsLoopback(address) || Values.Find(Settings.InsecureNetwork)?.Contains(address) == true;
+    private bool IsOpen(IPAddress? address) =>
+        address is null
+        || IPAddress.IsLoopback(address)
+        || Values.Find(Settings.InsecureNetwork)?.Contains(address) == true;
 
     private long Megabytes(Setting<int> setting) => (long)Values.Get(setting) << 20;
 }
@@ -116,14 +130,16 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
     public string ClusterDirectory => Path.Combine(NodeDirectory, ClusterDirectoryName);
 
     /// <summary>The operator's certificate, or else the one from the cluster's authority.</summary>
-    public override string? TlsCertificate => base.TlsCertificate ?? (Http.IsHttps ? Path.Combine(ClusterDirectory, CertificateFile) : null);
+    public override string? TlsCertificate =>
+        base.TlsCertificate ?? (Http.IsHttps ? Path.Combine(ClusterDirectory, CertificateFile) : null);
 
     /// <summary>The names and addresses under which clients can reach this node over HTTPS.</summary>
     public IReadOnlyList<string> CertificateHosts =>
-    [
-        .. new[] { Values.Get(Settings.Advertise).Name, Advertise.ToString(), Http.Host, "localhost", "127.0.0.1" }.Concat(AllowedHosts.Select(host => host.Trim('[', ']')))
-            .Except(["0.0.0.0", "::"], StringComparer.OrdinalIgnoreCase),
-    ];
+        [
+            .. new[] { Values.Get(Settings.Advertise).Name, Advertise.ToString(), Http.Host, "localhost", "127.0.0.1" }
+                .Concat(AllowedHosts.Select(host => host.Trim('[', ']')))
+                .Except(["0.0.0.0", "::"], StringComparer.OrdinalIgnoreCase),
+        ];
 
     /// <summary>Cluster ports of other nodes, as <c>HOST:PORT</c>.</summary>
     public IReadOnlyList<string> Join => Values.Get(Settings.Join);

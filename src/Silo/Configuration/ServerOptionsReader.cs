@@ -3,8 +3,8 @@ using GrainDb.Silo.Exit;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Converts command line and <c>GrainDb</c> section to <see cref="ServerOptions"/>. The same checks apply to both. An error is one line with the name of the
-/// option or setting, its value and its bound.
+/// Converts command line and <c>GrainDb</c> section to <see cref="ServerOptions"/>. The same checks apply to both. An
+/// error is one line with the name of the option or setting, its value and its bound.
 /// </summary>
 public sealed class ServerOptionsReader
 {
@@ -33,7 +33,11 @@ public sealed class ServerOptionsReader
 
     /// <summary>Reads one setting that depends on no other.</summary>
     /// <exception cref="StartRefusedException">It is invalid, or missing.</exception>
-    public static T Read<T>(IConfiguration configuration, IReadOnlyDictionary<string, string> commandLine, Setting<T> setting)
+    public static T Read<T>(
+        IConfiguration configuration,
+        IReadOnlyDictionary<string, string> commandLine,
+        Setting<T> setting
+    )
     {
         ArgumentNullException.ThrowIfNull(configuration);
         ArgumentNullException.ThrowIfNull(setting);
@@ -48,13 +52,19 @@ public sealed class ServerOptionsReader
         foreach (var child in _section.GetChildren())
         {
             if (!Settings.All.Any(setting => setting.Key.Equals(child.Key, StringComparison.OrdinalIgnoreCase)))
-                throw new StartRefusedException($"{Setting.Section}:{child.Key}: unknown setting, must be one of {string.Join(", ", Settings.All.Select(s => s.Key))}");
+                throw new StartRefusedException(
+                    $"{Setting.Section}:{child.Key}: "
+                        + $"unknown setting, must be one of {string.Join(", ", Settings.All.Select(s => s.Key))}"
+                );
         }
     }
 
     private SettingValues ReadAll(SettingScope mode, SettingScope other, string whyNotOther)
     {
-        if (Settings.All.FirstOrDefault(setting => setting.Scope == other && Text(setting) is not null) is { } outOfScope)
+        if (
+            Settings.All.FirstOrDefault(setting => setting.Scope == other && Text(setting) is not null) is
+            { } outOfScope
+        )
             throw new StartRefusedException($"{NameOf(outOfScope)}: {whyNotOther}");
         var values = SettingValues.None;
         foreach (var setting in Settings.All.Where(setting => setting.Scope != other || setting == Settings.ClusterId))
@@ -68,16 +78,24 @@ public sealed class ServerOptionsReader
             ?? setting.DefaultFor?.Invoke(others)
             ?? (mode == SettingScope.Node ? setting.DefaultOfNode : null)
             ?? setting.Default
-            ?? throw new StartRefusedException($"{setting.Option}: required with {Settings.Membership.Option} (or {Setting.Section}:{setting.Key})");
+            ?? throw new StartRefusedException(
+                $"{setting.Option}: required with {Settings.Membership.Option} (or {Setting.Section}:{setting.Key})"
+            );
         if (text.Contains("gdbjoin_", StringComparison.Ordinal)) // settings are printed, and a command line is public
-            throw new StartRefusedException($"{NameOf(setting)}: this is a join token; write it to a file, and name that in {Settings.TokenFile.Option}");
+            throw new StartRefusedException(
+                $"{NameOf(setting)}: this is a join token; "
+                    + $"write it to a file, and name that in {Settings.TokenFile.Option}"
+            );
         try
         {
             return setting.Parse(new SettingText(text, _section.GetSection(setting.Key), others));
         }
         catch (FormatException exception)
         {
-            throw new StartRefusedException($"{NameOf(setting)}{(setting.MayBeSecret ? "" : $" {Printable(text)}")}: {exception.Message}", exception);
+            throw new StartRefusedException(
+                $"{NameOf(setting)}{(setting.MayBeSecret ? "" : $" {Printable(text)}")}: {exception.Message}",
+                exception
+            );
         }
     }
 
@@ -95,7 +113,8 @@ public sealed class ServerOptionsReader
         _commandLine.ContainsKey(setting.Key) ? setting.Option! : $"{Setting.Section}:{setting.Key}";
 
     /// <summary>Makes a value printable, so that the error stays on one line.</summary>
-    private static string Printable(string value) => value.Length == 0 || value.Any(c => char.IsControl(c) || char.IsWhiteSpace(c))
-        ? $"'{string.Concat(value.Select(c => char.IsControl(c) ? '?' : c))}'"
-        : value;
+    private static string Printable(string value) =>
+        value.Length == 0 || value.Any(c => char.IsControl(c) || char.IsWhiteSpace(c))
+            ? $"'{string.Concat(value.Select(c => char.IsControl(c) ? '?' : c))}'"
+            : value;
 }

@@ -10,7 +10,10 @@ public enum SettingScope
     Node,
 }
 
-/// <summary>One setting of the <c>GrainDb</c> section: its names, help, default and bounds. <see cref="Settings"/> declares them all.</summary>
+/// <summary>
+/// One setting of the <c>GrainDb</c> section: its names, help, default and bounds. <see cref="Settings"/> declares them
+/// all.
+/// </summary>
 /// <param name="key">Key in the section. In the environment it has the prefix <c>GrainDb__</c>.</param>
 /// <param name="scope">The modes in which it is valid.</param>
 public abstract class Setting(string key, SettingScope scope)
@@ -39,7 +42,9 @@ public abstract class Setting(string key, SettingScope scope)
     /// <summary>The default with one node per process, if it differs.</summary>
     public string? DefaultOfNode { get; init; }
 
-    /// <summary>The default where it depends on earlier settings. Null from it leaves the other defaults in force.</summary>
+    /// <summary>
+    /// The default where it depends on earlier settings. Null from it leaves the other defaults in force.
+    /// </summary>
     public Func<SettingValues, string?>? DefaultFor { get; init; }
 
     /// <summary>Whether the value can contain a password, so that errors must not repeat it.</summary>
@@ -55,15 +60,19 @@ public abstract class Setting(string key, SettingScope scope)
 /// <inheritdoc cref="Setting"/>
 /// <param name="key">Key in the section.</param>
 /// <param name="scope">The modes in which it is valid.</param>
-/// <param name="parse">Parses the text. For an invalid one it throws a <see cref="FormatException"/> that says what the value must be.</param>
+/// <param name="parse">
+/// Parses the text. For an invalid one it throws a <see cref="FormatException"/> that says what the value must be.
+/// </param>
 public sealed class Setting<T>(string key, SettingScope scope, Func<SettingText, T> parse) : Setting(key, scope)
 {
     /// <summary>Formats a value without secrets.</summary>
-    public Func<T, string> Format { get; init; } = static value => Convert.ToString(value, CultureInfo.InvariantCulture)!;
+    public Func<T, string> Format { get; init; } =
+        static value => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
     internal override object? Parse(SettingText text) => parse(text);
 
-    internal override string Show(object? value) => value is null || Format((T)value) is not { Length: > 0 } text ? "none" : text;
+    internal override string Show(object? value) =>
+        value is null || Format((T)value) is not { Length: > 0 } text ? "none" : text;
 }
 
 /// <summary>The input for parsing a setting.</summary>

@@ -4,7 +4,9 @@ using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Silo.Configuration;
 
-/// <summary>Parses the texts of settings. For an invalid text a <see cref="FormatException"/> says what the value must be.</summary>
+/// <summary>
+/// Parses the texts of settings. For an invalid text a <see cref="FormatException"/> says what the value must be.
+/// </summary>
 internal static class SettingRules
 {
     /// <summary>Longest host name (RFC 1035).</summary>
@@ -19,23 +21,35 @@ internal static class SettingRules
     private const int MaxAllowedHosts = 256;
     private const double MaxWeight = 1000;
     private const string NameBound = "must be 1 to 64 of a-z A-Z 0-9 - _ . and not begin with a dot";
-    private const string LoopbackOnly = "the silo and gateway ports have no authentication, so they listen only on loopback addresses";
+    private const string LoopbackOnly =
+        "the silo and gateway ports have no authentication, so they listen only on loopback addresses";
 
     /// <summary>RFC 1918, and the unique local addresses of RFC 4193.</summary>
     private static readonly IPNetwork[] PrivateNetworks =
-        [IPNetwork.Parse("10.0.0.0/8"), IPNetwork.Parse("172.16.0.0/12"), IPNetwork.Parse("192.168.0.0/16"), IPNetwork.Parse("fc00::/7")];
+    [
+        IPNetwork.Parse("10.0.0.0/8"),
+        IPNetwork.Parse("172.16.0.0/12"),
+        IPNetwork.Parse("192.168.0.0/16"),
+        IPNetwork.Parse("fc00::/7"),
+    ];
 
-    public static Func<SettingText, int> Integer(int least, int most) => text =>
-        int.TryParse(text.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value >= least && value <= most
-            ? value
-            : throw new FormatException($"must be a whole number from {least} to {most}");
+    public static Func<SettingText, int> Integer(int least, int most) =>
+        text =>
+            int.TryParse(text.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+            && value >= least
+            && value <= most
+                ? value
+                : throw new FormatException($"must be a whole number from {least} to {most}");
 
     public static double Capacity(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value > 0 && value <= MaxWeight
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
+        && value > 0
+        && value <= MaxWeight
             ? value
             : throw new FormatException($"must be a number above 0 and at most {MaxWeight}");
 
-    public static bool Flag(string text) => bool.TryParse(text, out var value) ? value : throw new FormatException("must be true or false");
+    public static bool Flag(string text) =>
+        bool.TryParse(text, out var value) ? value : throw new FormatException("must be true or false");
 
     public static string Name(string text) => IsName(text) ? text : throw new FormatException(NameBound);
 
@@ -53,35 +67,64 @@ internal static class SettingRules
     public static IReadOnlyList<string> RegionNames(string text)
     {
         var names = text.Length == 0 ? [] : text.Split(',', StringSplitOptions.TrimEntries);
-        if (!Array.TrueForAll(names, name => IsName(name) && name.Length <= MaxRegionLength && char.IsAsciiLetterOrDigit(name[^1])))
-            throw new FormatException($"must be names separated by commas, as in eu,us,ap; each is 1 to {MaxRegionLength} of a-z A-Z 0-9 - _ ., "
-                + "does not begin with a dot, and ends with a letter or digit");
+        if (
+            !Array.TrueForAll(names, name =>
+                IsName(name) && name.Length <= MaxRegionLength && char.IsAsciiLetterOrDigit(name[^1])
+            )
+        )
+            throw new FormatException(
+                $"must be names separated by commas, as in eu,us,ap; each is 1 to {MaxRegionLength} of a-z A-Z "
+                    + "0-9 - _ ., does not begin with a dot, and ends with a letter or digit"
+            );
         if (names.Length > MaxRegions)
             throw new FormatException($"must name at most {MaxRegions} regions");
-        return names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == names.Length ? names : throw new FormatException("must name each region once");
+        return names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == names.Length
+            ? names
+            : throw new FormatException("must name each region once");
     }
 
     public static TimeSpan Delay(string text, bool hasRegions)
     {
-        var number = text == "0" ? text : text.EndsWith("ms", StringComparison.Ordinal) ? text[..^2] : "";
-        if (!int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) || milliseconds > MaxDelayMilliseconds)
+        var number =
+            text == "0" ? text
+            : text.EndsWith("ms", StringComparison.Ordinal) ? text[..^2]
+            : "";
+        if (
+            !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+            || milliseconds > MaxDelayMilliseconds
+        )
             throw new FormatException($"must be from 0ms to {MaxDelayMilliseconds}ms, as in 40ms");
-        return hasRegions || milliseconds == 0 ? TimeSpan.FromMilliseconds(milliseconds) : throw new FormatException($"needs {Settings.Regions.Option}");
+        return hasRegions || milliseconds == 0
+            ? TimeSpan.FromMilliseconds(milliseconds)
+            : throw new FormatException($"needs {Settings.Regions.Option}");
     }
 
-    public static string FullPath(string text) => text.Length == 0 || text.Contains('\0') ? throw new FormatException("must be a directory") : Path.GetFullPath(text);
+    public static string FullPath(string text) =>
+        text.Length == 0 || text.Contains('\0')
+            ? throw new FormatException("must be a directory")
+            : Path.GetFullPath(text);
 
-    public static string? OptionalFile(string text) => text.Length == 0 ? null : text.Contains('\0') ? throw new FormatException("must be a file") : Path.GetFullPath(text);
+    public static string? OptionalFile(string text) =>
+        text.Length == 0 ? null
+        : text.Contains('\0') ? throw new FormatException("must be a file")
+        : Path.GetFullPath(text);
 
-    public static string? TlsFile(string text, HttpBinding http, bool isRequired) => (OptionalFile(text), http.IsHttps) switch
-    {
-        (null, true) when isRequired => throw new FormatException($"must name a PEM file ({Settings.TlsCertificate.Option}), because {Settings.Http.Key} begins with https://"),
-        (not null, false) => throw new FormatException($"needs an https:// address in {Settings.Http.Option}"),
-        var (path, _) => path,
-    };
+    public static string? TlsFile(string text, HttpBinding http, bool isRequired) =>
+        (OptionalFile(text), http.IsHttps) switch
+        {
+            (null, true) when isRequired => throw new FormatException(
+                $"must name a PEM file ({Settings.TlsCertificate.Option}), "
+                    + $"because {Settings.Http.Key} begins with https://"
+            ),
+            (not null, false) => throw new FormatException($"needs an https:// address in {Settings.Http.Option}"),
+            var (path, _) => path,
+        };
 
     public static Func<SettingText, string> OneOf(params string[] words) =>
-        text => words.Contains(text.Value) ? text.Value : throw new FormatException($"must be {string.Join(" or ", words)}");
+        text =>
+            words.Contains(text.Value)
+                ? text.Value
+                : throw new FormatException($"must be {string.Join(" or ", words)}");
 
     public static MembershipChoice MembershipTable(string text)
     {
@@ -98,10 +141,20 @@ internal static class SettingRules
         };
     }
 
-    /// <summary>Parses the network that an operator opens without authentication. It must be private, because public addresses are never safe.</summary>
-    public static IPNetwork? PrivateNetwork(string text) => text.Length == 0 ? null
-        : IPNetwork.TryParse(text, out var network) && Array.Exists(PrivateNetworks, wide => wide.PrefixLength <= network.PrefixLength && wide.Contains(network.BaseAddress)) ? network
-        : throw new FormatException($"must be a network within {string.Join(", ", PrivateNetworks)}, as in 10.0.0.0/24");
+    /// <summary>
+    /// Parses the network that an operator opens without authentication. It must be private, because public addresses
+    /// are never safe.
+    /// </summary>
+    public static IPNetwork? PrivateNetwork(string text) =>
+        text.Length == 0 ? null
+        : IPNetwork.TryParse(text, out var network)
+        && Array.Exists(PrivateNetworks, wide =>
+            wide.PrefixLength <= network.PrefixLength && wide.Contains(network.BaseAddress)
+        )
+            ? network
+        : throw new FormatException(
+            $"must be a network within {string.Join(", ", PrivateNetworks)}, as in 10.0.0.0/24"
+        );
 
     /// <param name="text">An address, or a name that is resolved now.</param>
     /// <param name="insecure">The network that the operator has opened.</param>
@@ -112,17 +165,26 @@ internal static class SettingRules
         return hasTls || MayServeOn(host.Address, insecure) ? host : throw OutsideOf(insecure);
     }
 
-    /// <summary>Parses <c>HOST[:PORT]</c>, separated by commas. Names stay names, so they are resolved at each attempt.</summary>
-    public static IReadOnlyList<string> ClusterAddresses(string text) => text.Length == 0 ? [] : [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ClusterAddress).Distinct()];
+    /// <summary>
+    /// Parses <c>HOST[:PORT]</c>, separated by commas. Names stay names, so they are resolved at each attempt.
+    /// </summary>
+    public static IReadOnlyList<string> ClusterAddresses(string text) =>
+        text.Length == 0 ? [] : [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ClusterAddress).Distinct()];
 
     /// <summary>Refuses a setting that the others leave without effect.</summary>
-    public static IReadOnlyList<string> Unused(SettingText text, string why) => text.Value.Length == 0 ? [] : throw new FormatException(why);
+    public static IReadOnlyList<string> Unused(SettingText text, string why) =>
+        text.Value.Length == 0 ? [] : throw new FormatException(why);
 
     public static HttpBinding HttpAddress(string text)
     {
         const string Form = "must be http://HOST:PORT or https://HOST:PORT without a path";
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Host.Length == 0
-            || uri.PathAndQuery != "/" || uri.Fragment.Length > 0 || uri.UserInfo.Length > 0)
+        if (
+            !Uri.TryCreate(text, UriKind.Absolute, out var uri)
+            || uri.Host.Length == 0
+            || uri.PathAndQuery != "/"
+            || uri.Fragment.Length > 0
+            || uri.UserInfo.Length > 0
+        )
             throw new FormatException(Form);
         if (uri.Scheme != Uri.UriSchemeHttp && uri.Scheme != Uri.UriSchemeHttps)
             throw new FormatException(Form);
@@ -141,44 +203,64 @@ internal static class SettingRules
             return [];
         var names = text.Split(',', StringSplitOptions.TrimEntries).Select(HostOf).ToList();
         if (names.Contains(null))
-            throw new FormatException("must be host names or addresses without ports, separated by commas, as in db.internal,*.db.example");
-        return names.Count <= MaxAllowedHosts ? [.. names.OfType<string>()] : throw new FormatException($"must be at most {MaxAllowedHosts} names");
+            throw new FormatException(
+                "must be host names or addresses without ports, separated by commas, as in db.internal,*.db.example"
+            );
+        return names.Count <= MaxAllowedHosts
+            ? [.. names.OfType<string>()]
+            : throw new FormatException($"must be at most {MaxAllowedHosts} names");
     }
 
-    public static LogLevel Level(string text) => Enum.TryParse<LogLevel>(text, ignoreCase: true, out var level) && Enum.IsDefined(level) && !char.IsAsciiDigit(text[0])
-        ? level
-        : throw new FormatException($"must be one of {string.Join(", ", Enum.GetNames<LogLevel>())}");
+    public static LogLevel Level(string text) =>
+        Enum.TryParse<LogLevel>(text, ignoreCase: true, out var level)
+        && Enum.IsDefined(level)
+        && !char.IsAsciiDigit(text[0])
+            ? level
+            : throw new FormatException($"must be one of {string.Join(", ", Enum.GetNames<LogLevel>())}");
 
-    public static LogFormat Format(string text) => text switch
-    {
-        "line" => LogFormat.Line,
-        "json" => LogFormat.Json,
-        _ => throw new FormatException("must be line or json"),
-    };
+    public static LogFormat Format(string text) =>
+        text switch
+        {
+            "line" => LogFormat.Line,
+            "json" => LogFormat.Json,
+            _ => throw new FormatException("must be line or json"),
+        };
 
-    public static Uri? Collector(string text) => text.Length == 0 ? null
+    public static Uri? Collector(string text) =>
+        text.Length == 0 ? null
         : Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" ? uri
         : throw new FormatException("must be an http:// or https:// URL");
 
     /// <summary>Names become names of directories, so they cannot begin with a dot.</summary>
     public static bool IsName(string text) =>
-        text.Length is > 0 and <= MaxNameLength && text[0] != '.' && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+        text.Length is > 0 and <= MaxNameLength
+        && text[0] != '.'
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
     private static string ClusterAddress(string text)
     {
         var host = !text.StartsWith('[') && Uri.CheckHostName(text) == UriHostNameType.IPv6 ? $"[{text}]" : text;
-        return Uri.TryCreate($"graindb://{host}", UriKind.Absolute, out var uri) && uri is { PathAndQuery: "/", Fragment: "", UserInfo: "", Port: not 0 }
+        return
+            Uri.TryCreate($"graindb://{host}", UriKind.Absolute, out var uri)
+            && uri is { PathAndQuery: "/", Fragment: "", UserInfo: "", Port: not 0 }
             && Uri.CheckHostName(uri.IdnHost) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
             ? $"{uri.Host}:{(uri.Port < 0 ? DefaultClusterPort : uri.Port)}"
-            : throw new FormatException("must be host names or addresses, each with or without its cluster port, separated by commas, as in db1,10.0.0.2:11112");
+            : throw new FormatException(
+                "must be host names or addresses, each with or without its cluster port, "
+                    + "separated by commas, as in db1,10.0.0.2:11112"
+            );
     }
 
-    private static bool MayServeOn(IPAddress address, IPNetwork? insecure) => IPAddress.IsLoopback(address) || insecure?.Contains(address) == true;
+    private static bool MayServeOn(IPAddress address, IPNetwork? insecure) =>
+        IPAddress.IsLoopback(address) || insecure?.Contains(address) == true;
 
     private static FormatException OutsideOf(IPNetwork? insecure) =>
         new($"{LoopbackOnly} and on those of {Settings.InsecureNetwork.Option} {insecure}".TrimEnd());
 
-    /// <summary>Returns a name in the form of requests; null if it is invalid. <c>*</c> alone is invalid, because it would allow requests from every web page.</summary>
+    /// <summary>
+    /// Returns a name in the form of requests; null if it is invalid. <c>*</c> alone is invalid, because it would allow
+    /// requests from every web page.
+    /// </summary>
     private static string? HostOf(string text)
     {
         const string Below = "*.";
@@ -188,7 +270,8 @@ internal static class SettingRules
         {
             return Uri.CheckHostName(name) switch
             {
-                UriHostNameType.Dns when name.Length <= MaxHostLength => (isBelow ? Below : "") + new IdnMapping().GetAscii(name),
+                UriHostNameType.Dns when name.Length <= MaxHostLength => (isBelow ? Below : "")
+                    + new IdnMapping().GetAscii(name),
                 UriHostNameType.IPv4 when !isBelow => name,
                 UriHostNameType.IPv6 when !isBelow => $"[{IPAddress.Parse(name)}]",
                 _ => null,

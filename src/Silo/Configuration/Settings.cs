@@ -9,12 +9,14 @@ using static GrainDb.Silo.Configuration.SettingRules;
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
-/// Declares every setting once, with its option, help and checks. A test compares <c>docs/operations/settings.md</c> with this list. To add a setting, declare it
-/// here, list it in <see cref="All"/>, and give it a property in <see cref="ServerOptions"/>.
+/// Declares every setting once, with its option, help and checks. A test compares <c>docs/operations/settings.md</c>
+/// with this list. To add a setting, declare it here, list it in <see cref="All"/>, and give it a property in
+/// <see cref="ServerOptions"/>.
 /// </summary>
 public static class Settings
 {
-    private const string OnlyOwn = "only for the cluster's own membership, so not with --membership file:, postgres: or redis:";
+    private const string OnlyOwn =
+        "only for the cluster's own membership, so not with --membership file:, postgres: or redis:";
 
     public static readonly Setting<int> Nodes = new("Nodes", SettingScope.Embedded, Integer(1, 16))
     {
@@ -24,16 +26,22 @@ public static class Settings
         Help = "nodes node1..nodeN in this process, 1 to 16; without it a data directory keeps its number",
     };
 
-    public static readonly Setting<IReadOnlyList<string>> Regions = new("Regions", SettingScope.Embedded, text => RegionNames(text.Value))
+    public static readonly Setting<IReadOnlyList<string>> Regions = new("Regions", SettingScope.Embedded, text =>
+        RegionNames(text.Value)
+    )
     {
         Option = "--regions",
         Placeholder = "A,B,C",
         Default = "",
         Format = Joined,
-        Help = "regions in this process, each with its own HTTP port: that of --http and the following ones.\nThen --nodes counts the nodes of each region, and is 1 at first",
+        Help =
+            "regions in this process, each with its own HTTP port: that of --http and the following ones.\n"
+            + "Then --nodes counts the nodes of each region, and is 1 at first",
     };
 
-    public static readonly Setting<TimeSpan> RegionDelay = new("RegionDelay", SettingScope.Embedded, text => Delay(text.Value, hasRegions: text.Others.Get(Regions).Count > 0))
+    public static readonly Setting<TimeSpan> RegionDelay = new("RegionDelay", SettingScope.Embedded, text =>
+        Delay(text.Value, hasRegions: text.Others.Get(Regions).Count > 0)
+    )
     {
         Option = "--region-delay",
         Placeholder = "TIME",
@@ -57,7 +65,9 @@ public static class Settings
         Help = "stable name of this node: 1 to 64 of a-z A-Z 0-9 - _ .",
     };
 
-    public static readonly Setting<MembershipChoice> Membership = new("Membership", SettingScope.Node, text => MembershipTable(text.Value))
+    public static readonly Setting<MembershipChoice> Membership = new("Membership", SettingScope.Node, text =>
+        MembershipTable(text.Value)
+    )
     {
         Option = "--membership",
         Placeholder = "M",
@@ -67,36 +77,47 @@ public static class Settings
         Help = "own | file:DIR | postgres:CONNECTION | redis:CONNECTION",
     };
 
-    public static readonly Setting<IReadOnlyList<string>> Bootstrap =
-        new("Bootstrap", SettingScope.Node, text => !IsOwn(text.Others) ? BootstrapNodes(text.Value) : Unused(text, "needs --membership with file:, postgres: or redis:"))
-        {
-            Option = "--bootstrap",
-            Placeholder = "A,B,C",
-            DefaultFor = others => IsOwn(others) ? "" : null,
-            Format = Joined,
-            Help = "with file:, postgres: or redis: the 1, 3, 5 or 7 nodes that create the database; the same list on every node",
-        };
+    public static readonly Setting<IReadOnlyList<string>> Bootstrap = new("Bootstrap", SettingScope.Node, text =>
+        !IsOwn(text.Others)
+            ? BootstrapNodes(text.Value)
+            : Unused(text, "needs --membership with file:, postgres: or redis:")
+    )
+    {
+        Option = "--bootstrap",
+        Placeholder = "A,B,C",
+        DefaultFor = others => IsOwn(others) ? "" : null,
+        Format = Joined,
+        Help =
+            "with file:, postgres: or redis: the 1, 3, 5 or 7 nodes that create the database; "
+            + "the same list on every node",
+    };
 
-    public static readonly Setting<IReadOnlyList<string>> Join =
-        new("Join", SettingScope.Node, text => IsOwn(text.Others) ? ClusterAddresses(text.Value) : Unused(text, OnlyOwn))
-        {
-            Option = "--join",
-            Placeholder = "HOST[:PORT],...",
-            Default = "",
-            Format = Joined,
-            Help = "one or more nodes of the cluster to join",
-        };
+    public static readonly Setting<IReadOnlyList<string>> Join = new("Join", SettingScope.Node, text =>
+        IsOwn(text.Others) ? ClusterAddresses(text.Value) : Unused(text, OnlyOwn)
+    )
+    {
+        Option = "--join",
+        Placeholder = "HOST[:PORT],...",
+        Default = "",
+        Format = Joined,
+        Help = "one or more nodes of the cluster to join",
+    };
 
-    public static readonly Setting<string?> TokenFile =
-        new("TokenFile", SettingScope.Node, text => IsOwn(text.Others) ? OptionalFile(text.Value) : Unused(text, OnlyOwn).SingleOrDefault())
-        {
-            Option = "--token-file",
-            Placeholder = "FILE",
-            Default = "",
-            Help = "file with a join token; needed until the node has joined",
-        };
+    public static readonly Setting<string?> TokenFile = new("TokenFile", SettingScope.Node, text =>
+        IsOwn(text.Others) ? OptionalFile(text.Value) : Unused(text, OnlyOwn).SingleOrDefault()
+    )
+    {
+        Option = "--token-file",
+        Placeholder = "FILE",
+        Default = "",
+        Help = "file with a join token; needed until the node has joined",
+    };
 
-    public static readonly Setting<int> ClusterPort = new("ClusterPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
+    public static readonly Setting<int> ClusterPort = new(
+        "ClusterPort",
+        SettingScope.Node,
+        Integer(0, IPEndPoint.MaxPort)
+    )
     {
         Option = "--cluster-port",
         Placeholder = "PORT",
@@ -104,12 +125,16 @@ public static class Settings
         Help = "port for joining and for the cluster's own membership, 0 for any free one",
     };
 
-    public static readonly Setting<IPNetwork?> InsecureNetwork = new("InsecureNetwork", SettingScope.Node, text => PrivateNetwork(text.Value))
+    public static readonly Setting<IPNetwork?> InsecureNetwork = new("InsecureNetwork", SettingScope.Node, text =>
+        PrivateNetwork(text.Value)
+    )
     {
         Option = "--insecure-network",
         Placeholder = "N",
         Default = "",
-        Help = "also permits addresses of this private network, as in 10.0.0.0/24. DANGEROUS: there is no\nauthentication, so every machine there can read and change all data",
+        Help =
+            "also permits addresses of this private network, as in 10.0.0.0/24. DANGEROUS: there is no\n"
+            + "authentication, so every machine there can read and change all data",
     };
 
     public static readonly Setting<HttpBinding> Http = new("Http", SettingScope.Both, text => HttpAddress(text.Value))
@@ -118,12 +143,19 @@ public static class Settings
         Placeholder = "URL",
         Default = "http://localhost:8080",
         DefaultOfNode = "http://127.0.0.1:8080",
-        DefaultFor = others => IsOwn(others) && others.Get(Advertise!).Address is var own && !IPAddress.IsLoopback(own) ? $"https://{new IPEndPoint(own, 8080)}" : null,
+        DefaultFor = others =>
+            IsOwn(others) && others.Get(Advertise!).Address is var own && !IPAddress.IsLoopback(own)
+                ? $"https://{new IPEndPoint(own, 8080)}"
+                : null,
         Format = http => http.Url,
-        Help = "address of the HTTP API, http:// or https://; off loopback it requires API keys. With the\ncluster's own membership and --advertise off loopback it is https://ADVERTISE:8080",
+        Help =
+            "address of the HTTP API, http:// or https://; off loopback it requires API keys. With the\n"
+            + "cluster's own membership and --advertise off loopback it is https://ADVERTISE:8080",
     };
 
-    public static readonly Setting<string?> TlsCertificate = new("TlsCertificate", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: !IsOwn(text.Others)))
+    public static readonly Setting<string?> TlsCertificate = new("TlsCertificate", SettingScope.Both, text =>
+        TlsFile(text.Value, text.Others.Get(Http), isRequired: !IsOwn(text.Others))
+    )
     {
         Option = "--tls-cert",
         Placeholder = "FILE",
@@ -131,7 +163,9 @@ public static class Settings
         Help = "certificate and chain for HTTPS, as PEM, in place of the cluster's; read again when it changes",
     };
 
-    public static readonly Setting<string?> TlsKey = new("TlsKey", SettingScope.Both, text => TlsFile(text.Value, text.Others.Get(Http), isRequired: false))
+    public static readonly Setting<string?> TlsKey = new("TlsKey", SettingScope.Both, text =>
+        TlsFile(text.Value, text.Others.Get(Http), isRequired: false)
+    )
     {
         Option = "--tls-key",
         Placeholder = "FILE",
@@ -155,7 +189,9 @@ public static class Settings
         Help = "open: /health needs no API key even where other routes do",
     };
 
-    public static readonly Setting<string?> NewAdminKey = new("NewAdminKey", SettingScope.Both, text => OptionalFile(text.Value))
+    public static readonly Setting<string?> NewAdminKey = new("NewAdminKey", SettingScope.Both, text =>
+        OptionalFile(text.Value)
+    )
     {
         Option = "--new-admin-key",
         Placeholder = "FILE",
@@ -163,7 +199,9 @@ public static class Settings
         Help = "create one more admin key and write it to FILE, unless FILE exists",
     };
 
-    public static readonly Setting<IReadOnlyList<string>> AllowedHosts = new("AllowedHosts", SettingScope.Both, text => HostNames(text.Value))
+    public static readonly Setting<IReadOnlyList<string>> AllowedHosts = new("AllowedHosts", SettingScope.Both, text =>
+        HostNames(text.Value)
+    )
     {
         Option = "--allowed-hosts",
         Placeholder = "A,B",
@@ -172,13 +210,17 @@ public static class Settings
         Help = "further host names of this server, as in db.internal,*.db.example",
     };
 
-    public static readonly Setting<OwnHost> Advertise = new("Advertise", SettingScope.Node, text => OwnAddress(text.Value, text.Others.Find(InsecureNetwork), IsOwn(text.Others)))
+    public static readonly Setting<OwnHost> Advertise = new("Advertise", SettingScope.Node, text =>
+        OwnAddress(text.Value, text.Others.Find(InsecureNetwork), IsOwn(text.Others))
+    )
     {
         Option = "--advertise",
         Placeholder = "HOST",
         Default = "127.0.0.1",
         Format = host => host.Name,
-        Help = "address or name of this host for other nodes; with file:, postgres: or redis: only loopback,\nor in --insecure-network",
+        Help =
+            "address or name of this host for other nodes; with file:, postgres: or redis: "
+            + "only loopback,\nor in --insecure-network",
     };
 
     public static readonly Setting<int> SiloPort = new("SiloPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
@@ -189,7 +231,11 @@ public static class Settings
         Help = "port for other nodes, 0 for any free one",
     };
 
-    public static readonly Setting<int> GatewayPort = new("GatewayPort", SettingScope.Node, Integer(0, IPEndPoint.MaxPort))
+    public static readonly Setting<int> GatewayPort = new(
+        "GatewayPort",
+        SettingScope.Node,
+        Integer(0, IPEndPoint.MaxPort)
+    )
     {
         Option = "--gateway-port",
         Placeholder = "PORT",
@@ -231,27 +277,45 @@ public static class Settings
         Help = "name of the cluster",
     };
 
-    public static readonly Setting<int> MaxValueBytes = new("MaxValueBytes", SettingScope.Both, Integer(1, KeyLimits.AbsoluteMaxValueBytes))
+    public static readonly Setting<int> MaxValueBytes = new(
+        "MaxValueBytes",
+        SettingScope.Both,
+        Integer(1, KeyLimits.AbsoluteMaxValueBytes)
+    )
     {
         Default = $"{KeyLimits.DefaultMaxValueBytes}",
     };
 
-    public static readonly Setting<int> RetainedLogMegabytes = new("RetainedLogMegabytes", SettingScope.Both, Integer(1, 1 << 20))
+    public static readonly Setting<int> RetainedLogMegabytes = new(
+        "RetainedLogMegabytes",
+        SettingScope.Both,
+        Integer(1, 1 << 20)
+    )
     {
         Default = $"{ReplicationOptions.Default.MaxRetainedBytes >> 20}",
     };
 
-    public static readonly Setting<int> SnapshotMegabytesPerSecond = new("SnapshotMegabytesPerSecond", SettingScope.Both, Integer(1, 1 << 14))
+    public static readonly Setting<int> SnapshotMegabytesPerSecond = new(
+        "SnapshotMegabytesPerSecond",
+        SettingScope.Both,
+        Integer(1, 1 << 14)
+    )
     {
         Default = $"{ReplicationOptions.Default.MaxSnapshotBytesPerSecond >> 20}",
     };
 
-    public static readonly Setting<int> CheckpointMegabytesPerSecond = new("CheckpointMegabytesPerSecond", SettingScope.Both, Integer(1, 1 << 14))
+    public static readonly Setting<int> CheckpointMegabytesPerSecond = new(
+        "CheckpointMegabytesPerSecond",
+        SettingScope.Both,
+        Integer(1, 1 << 14)
+    )
     {
         Default = $"{StorageOptions.DefaultCheckpointBytesPerSecond >> 20}",
     };
 
-    public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text => text.Value.Length == 0 ? null : FullPath(text.Value))
+    public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text =>
+        text.Value.Length == 0 ? null : FullPath(text.Value)
+    )
     {
         Option = "--backups",
         Placeholder = "DIR",
@@ -259,48 +323,75 @@ public static class Settings
         Help = "directory of backups; without it the server neither backs up nor restores",
     };
 
-    public static readonly Setting<int> BackupMegabytesPerSecond = new("BackupMegabytesPerSecond", SettingScope.Both, Integer(1, 1 << 14))
+    public static readonly Setting<int> BackupMegabytesPerSecond = new(
+        "BackupMegabytesPerSecond",
+        SettingScope.Both,
+        Integer(1, 1 << 14)
+    )
     {
         Default = $"{NodeOptions.DefaultBackupBytesPerSecond >> 20}",
     };
 
-    public static readonly Setting<int> MaxRangeMegabytes = new("MaxRangeMegabytes", SettingScope.Both, Integer(1, 1 << 14))
+    public static readonly Setting<int> MaxRangeMegabytes = new(
+        "MaxRangeMegabytes",
+        SettingScope.Both,
+        Integer(1, 1 << 14)
+    )
     {
         Default = $"{NodeOptions.DefaultMaxRangeBytes >> 20}",
     };
 
-    public static readonly Setting<double> SplitAboveCores = new("SplitAboveCores", SettingScope.Both, text => text.Value == "0" ? 0 : Capacity(text.Value))
+    public static readonly Setting<double> SplitAboveCores = new("SplitAboveCores", SettingScope.Both, text =>
+        text.Value == "0" ? 0 : Capacity(text.Value)
+    )
     {
         Default = "1",
     };
 
-    public static readonly Setting<IReadOnlySet<string>> SagaTargets = new("SagaTargets", SettingScope.Both, text => SagaServiceRules.ReadTargets(text.Value))
+    public static readonly Setting<IReadOnlySet<string>> SagaTargets = new("SagaTargets", SettingScope.Both, text =>
+        SagaServiceRules.ReadTargets(text.Value)
+    )
     {
         Default = "",
         MayBeSecret = true,
         Format = targets => Joined(targets.Order(StringComparer.Ordinal)),
     };
 
-    public static readonly Setting<IReadOnlyList<HttpServiceOptions>> SagaServices =
-        new("SagaServices", SettingScope.Both, text => SagaServiceRules.ReadServices(text.Section, text.Others.Get(SagaTargets)))
-        {
-            Default = "",
-            Format = services => Joined(services.Select(service => service.Name)),
-        };
+    public static readonly Setting<IReadOnlyList<HttpServiceOptions>> SagaServices = new(
+        "SagaServices",
+        SettingScope.Both,
+        text => SagaServiceRules.ReadServices(text.Section, text.Others.Get(SagaTargets))
+    )
+    {
+        Default = "",
+        Format = services => Joined(services.Select(service => service.Name)),
+    };
 
-    public static readonly Setting<int> SagaRetentionHours = new("SagaRetentionHours", SettingScope.Both, Integer(1, 10 * 365 * 24))
+    public static readonly Setting<int> SagaRetentionHours = new(
+        "SagaRetentionHours",
+        SettingScope.Both,
+        Integer(1, 10 * 365 * 24)
+    )
     {
         Default = $"{7 * 24}",
     };
 
     /// <summary>Shorter than a restart takes would move ranges for nothing.</summary>
-    public static readonly Setting<int> DeadNodeMinutes = new("DeadNodeMinutes", SettingScope.Both, Integer(1, 30 * 24 * 60))
+    public static readonly Setting<int> DeadNodeMinutes = new(
+        "DeadNodeMinutes",
+        SettingScope.Both,
+        Integer(1, 30 * 24 * 60)
+    )
     {
         Default = "5",
     };
 
-    /// <summary>Zero stands for <c>auto</c>, which depends on whether the database has several regions at the time.</summary>
-    public static readonly Setting<int> StaleKeySeconds = new("StaleKeySeconds", SettingScope.Both, text => text.Value == "auto" ? 0 : Integer(15, 365 * 24 * 60 * 60)(text))
+    /// <summary>
+    /// Zero stands for <c>auto</c>, which depends on whether the database has several regions at the time.
+    /// </summary>
+    public static readonly Setting<int> StaleKeySeconds = new("StaleKeySeconds", SettingScope.Both, text =>
+        text.Value == "auto" ? 0 : Integer(15, 365 * 24 * 60 * 60)(text)
+    )
     {
         Default = "auto",
         Format = seconds => seconds == 0 ? "auto" : seconds.ToString(CultureInfo.InvariantCulture),
@@ -311,13 +402,17 @@ public static class Settings
         Default = "Information",
     };
 
-    public static readonly Setting<LogFormat> LogFormat = new("LogFormat", SettingScope.Both, text => Format(text.Value))
+    public static readonly Setting<LogFormat> LogFormat = new("LogFormat", SettingScope.Both, text =>
+        Format(text.Value)
+    )
     {
         Default = "line",
         Format = format => format == Configuration.LogFormat.Json ? "json" : "line",
     };
 
-    public static readonly Setting<Uri?> OtlpEndpoint = new("OtlpEndpoint", SettingScope.Both, text => Collector(text.Value))
+    public static readonly Setting<Uri?> OtlpEndpoint = new("OtlpEndpoint", SettingScope.Both, text =>
+        Collector(text.Value)
+    )
     {
         Default = "",
         Format = url => url!.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
@@ -326,10 +421,47 @@ public static class Settings
     /// <summary>All settings. The parser of a setting can use the values of those before it.</summary>
     public static readonly IReadOnlyList<Setting> All =
     [
-        Nodes, Data, Node, Membership, Bootstrap, Join, TokenFile, InsecureNetwork, Advertise, Http, AllowedHosts, SiloPort, GatewayPort, ClusterPort, Region, Weight, ClusterId,
-        Witness, Regions, RegionDelay, TlsCertificate, TlsKey, Auth, Probes, NewAdminKey,
-        MaxValueBytes, RetainedLogMegabytes, SnapshotMegabytesPerSecond, CheckpointMegabytesPerSecond, MaxRangeMegabytes, SplitAboveCores, SagaTargets, SagaServices,
-        SagaRetentionHours, DeadNodeMinutes, StaleKeySeconds, Backups, BackupMegabytesPerSecond, LogLevel, LogFormat, OtlpEndpoint,
+        Nodes,
+        Data,
+        Node,
+        Membership,
+        Bootstrap,
+        Join,
+        TokenFile,
+        InsecureNetwork,
+        Advertise,
+        Http,
+        AllowedHosts,
+        SiloPort,
+        GatewayPort,
+        ClusterPort,
+        Region,
+        Weight,
+        ClusterId,
+        Witness,
+        Regions,
+        RegionDelay,
+        TlsCertificate,
+        TlsKey,
+        Auth,
+        Probes,
+        NewAdminKey,
+        MaxValueBytes,
+        RetainedLogMegabytes,
+        SnapshotMegabytesPerSecond,
+        CheckpointMegabytesPerSecond,
+        MaxRangeMegabytes,
+        SplitAboveCores,
+        SagaTargets,
+        SagaServices,
+        SagaRetentionHours,
+        DeadNodeMinutes,
+        StaleKeySeconds,
+        Backups,
+        BackupMegabytesPerSecond,
+        LogLevel,
+        LogFormat,
+        OtlpEndpoint,
     ];
 
     private static bool IsOwn(SettingValues values) => values.Find(Membership) is MembershipChoice.Own;

@@ -9,6 +9,9 @@ public static class ExitCode
     /// <summary>The running server failed or did not drain in time, or the offline tool found a problem.</summary>
     public const int Failed = 1;
 
-    /// <summary>The server did not start: wrong option, unusable directory, port, data directory or name in use, or no membership server.</summary>
+    /// <summary>
+    /// The server did not start: wrong option, unusable directory, port, data directory or name in use, or no
+    /// membership server.
+    /// </summary>
     public const int Refused = 2;
 }

@@ -8,7 +8,8 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Health;
 
 /// <summary>
-/// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>. If the answer is no, it is a problem document <c>unavailable</c> with the reason.
+/// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>. If the answer is no, it is a problem document
+/// <c>unavailable</c> with the reason.
 /// </summary>
 public static class HealthEndpoints
 {
@@ -16,35 +17,65 @@ public static class HealthEndpoints
 
     public static void MapHealth(this IEndpointRouteBuilder routes)
     {
-        var health = routes.MapGroup("/health").Needs(Permission.Probe).WithTags("Health").WithCacheControl(Caching.NotStored);
-        health.MapGet("/live", Live).WithName("GetLiveness").WithSummary("Check liveness")
+        var health = routes
+            .MapGroup("/health")
+            .Needs(Permission.Probe)
+            .WithTags("Health")
+            .WithCacheControl(Caching.NotStored);
+        health
+            .MapGet("/live", Live)
+            .WithName("GetLiveness")
+            .WithSummary("Check liveness")
             .WithDescription("Succeeds while the process answers. Checks nothing else.");
-        health.MapGet("/ready", ReadyAsync).WithName("GetReadiness").WithSummary("Check readiness")
-            .WithDescription("Succeeds when all nodes of this process can serve. Fails while the process is stopping, and while a disk is full unless exclude=disk.")
-            .ProducesProblem(StatusCodes.Status400BadRequest).ProducesProblem(StatusCodes.Status503ServiceUnavailable);
-        health.MapGet("/startup", Startup).WithName("GetStartup").WithSummary("Check startup")
+        health
+            .MapGet("/ready", ReadyAsync)
+            .WithName("GetReadiness")
+            .WithSummary("Check readiness")
+            .WithDescription(
+                "Succeeds when all nodes of this process can serve. "
+                    + "Fails while the process is stopping, and while a disk is full unless exclude=disk."
+            )
+            .ProducesProblem(StatusCodes.Status400BadRequest)
+            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+        health
+            .MapGet("/startup", Startup)
+            .WithName("GetStartup")
+            .WithSummary("Check startup")
             .WithDescription("Succeeds once all nodes of this process have been ready.")
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
     }
 
     /// <summary>The answer of a probe that succeeds while no node runs; null for all other paths.</summary>
     internal static HealthStatus? FindWithoutNode(PathString path, NodeReadiness readiness) =>
-        path == "/health/live" ? Live().Value : path == "/health/startup" && readiness.Started ? Startup(readiness).Value : null;
+        path == "/health/live" ? Live().Value
+        : path == "/health/startup" && readiness.Started ? Startup(readiness).Value
+        : null;
 
     private static Ok<HealthStatus> Live() => TypedResults.Ok(new HealthStatus("live"));
 
     private static async Task<Ok<HealthStatus>> ReadyAsync(
         NodeReadiness readiness,
-        [Description("With `disk`, a node is ready too if it only serves reads because its disk is full.")] string? exclude,
-        CancellationToken cancellationToken)
+        [Description("With `disk`, a node is ready too if it only serves reads because its disk is full.")]
+            string? exclude,
+        CancellationToken cancellationToken
+    )
     {
         if (exclude is not (null or Disk))
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.InvalidRequest, $"The query parameter 'exclude' must be '{Disk}' or absent."));
-        return await readiness.AskAsync(readsSuffice: exclude == Disk, cancellationToken) is { } reason ? throw NotYet(reason) : TypedResults.Ok(new HealthStatus("ready"));
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.InvalidRequest,
+                    $"The query parameter 'exclude' must be '{Disk}' or absent."
+                )
+            );
+        return await readiness.AskAsync(readsSuffice: exclude == Disk, cancellationToken) is { } reason
+            ? throw NotYet(reason)
+            : TypedResults.Ok(new HealthStatus("ready"));
     }
 
     private static Ok<HealthStatus> Startup(NodeReadiness readiness) =>
-        readiness.Started ? TypedResults.Ok(new HealthStatus("started")) : throw NotYet("the nodes of this process are starting");
+        readiness.Started
+            ? TypedResults.Ok(new HealthStatus("started"))
+            : throw NotYet("the nodes of this process are starting");
 
     /// <summary>The API converts the exception to a problem document.</summary>
     private static GrainDbException NotYet(string reason) => new(Failure.NotApplied(ErrorCode.Unavailable, reason));

@@ -2,7 +2,9 @@ using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Silo.Health;
 
-/// <summary>Whether the nodes of this process are ready to serve. They are not from the beginning of a shutdown on.</summary>
+/// <summary>
+/// Whether the nodes of this process are ready to serve. They are not from the beginning of a shutdown on.
+/// </summary>
 public sealed class NodeReadiness
 {
     /// <summary>A node that does not answer within this time is not ready.</summary>
@@ -32,18 +34,31 @@ public sealed class NodeReadiness
         var nodes = _nodes;
 
         // A node that was removed from a cluster in one process has left it to the others.
-        foreach (var (name, services) in nodes.Where(node => nodes.Length == 1 || !node.Services.GetRequiredService<IClusterTopology>().IsRemoved))
+        foreach (
+            var (name, services) in nodes.Where(node =>
+                nodes.Length == 1 || !node.Services.GetRequiredService<IClusterTopology>().IsRemoved
+            )
+        )
         {
             if (_draining)
                 return "shutting down";
-            if (await AskAsync(token => services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice, token), cancellationToken) is { } reason)
+            if (
+                await AskAsync(
+                    token => services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice, token),
+                    cancellationToken
+                ) is
+                { } reason
+            )
                 return nodes.Length == 1 ? reason : $"{name}: {reason}";
         }
 
         return null;
     }
 
-    private static async Task<string?> AskAsync(Func<CancellationToken, Task<string?>> ask, CancellationToken cancellationToken)
+    private static async Task<string?> AskAsync(
+        Func<CancellationToken, Task<string?>> ask,
+        CancellationToken cancellationToken
+    )
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         patience.CancelAfter(Patience);

@@ -3,10 +3,15 @@ using System.Diagnostics.Metrics;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Logs and counts the times that the nodes of this process were away, and paces the attempts to come back.</summary>
+/// <summary>
+/// Logs and counts the times that the nodes of this process were away, and paces the attempts to come back.
+/// </summary>
 internal sealed partial class Comebacks : IDisposable
 {
-    /// <summary>Attempts that follow each other without a pause. Orleans numbers silos by the second, so more must not run ahead of the clock.</summary>
+    /// <summary>
+    /// Attempts that follow each other without a pause. Orleans numbers silos by the second, so more must not run ahead
+    /// of the clock.
+    /// </summary>
     private const int QuickAttempts = 2;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -21,7 +26,12 @@ internal sealed partial class Comebacks : IDisposable
     public Comebacks(ILogger<Comebacks> logger)
     {
         _logger = logger;
-        _meter.CreateObservableCounter("graindb.node.comebacks", () => Volatile.Read(ref _count), "{comeback}", "Times that this process joined its cluster again by itself.");
+        _meter.CreateObservableCounter(
+            "graindb.node.comebacks",
+            () => Volatile.Read(ref _count),
+            "{comeback}",
+            "Times that this process joined its cluster again by itself."
+        );
     }
 
     /// <summary>Whether a node was lost and is not ready again yet.</summary>
@@ -54,12 +64,24 @@ internal sealed partial class Comebacks : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    [LoggerMessage(EventId = 9200, Level = LogLevel.Warning, Message = "Node {Node} is back after {Milliseconds} ms; it was away because {Reason}")]
+    [LoggerMessage(
+        EventId = 9200,
+        Level = LogLevel.Warning,
+        Message = "Node {Node} is back after {Milliseconds} ms; it was away because {Reason}"
+    )]
     private partial void LogBack(string node, long milliseconds, string reason);
 
-    [LoggerMessage(EventId = 9202, Level = LogLevel.Warning, Message = "Node {Node} could not join again, and makes another attempt: {Reason}")]
+    [LoggerMessage(
+        EventId = 9202,
+        Level = LogLevel.Warning,
+        Message = "Node {Node} could not join again, and makes another attempt: {Reason}"
+    )]
     private partial void LogAttemptFailed(string node, string reason);
 
-    [LoggerMessage(EventId = 9203, Level = LogLevel.Information, Message = "Node {Node} stops its silo and joins again, because {Reason}")]
+    [LoggerMessage(
+        EventId = 9203,
+        Level = LogLevel.Information,
+        Message = "Node {Node} stops its silo and joins again, because {Reason}"
+    )]
     private partial void LogLost(string node, string reason);
 }

@@ -4,13 +4,15 @@ using Microsoft.Extensions.Primitives;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Compiles the routes of a host once, while its silo starts. ASP.NET would compile them for the first request, and again for everybody who lists them.
+/// Compiles the routes of a host once, while its silo starts. ASP.NET would compile them for the first request, and
+/// again for everybody who lists them.
 /// </summary>
 internal sealed class CompiledRoutes : EndpointDataSource
 {
     private readonly Lazy<IReadOnlyList<Endpoint>> _endpoints;
 
-    private CompiledRoutes(List<EndpointDataSource> sources) => _endpoints = new(() => [.. sources.SelectMany(source => source.Endpoints)]);
+    private CompiledRoutes(List<EndpointDataSource> sources) =>
+        _endpoints = new(() => [.. sources.SelectMany(source => source.Endpoints)]);
 
     public override IReadOnlyList<Endpoint> Endpoints => _endpoints.Value;
 
@@ -23,7 +25,12 @@ internal sealed class CompiledRoutes : EndpointDataSource
         routes.DataSources.Add(compiled);
 
         // The pool may have as few threads as there are processors, and the silo's start needs them.
-        return Task.Factory.StartNew(() => compiled.Endpoints, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return Task.Factory.StartNew(
+            () => compiled.Endpoints,
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
     }
 
     public override IChangeToken GetChangeToken() => NullChangeToken.Singleton;

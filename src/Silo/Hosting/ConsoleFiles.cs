@@ -7,23 +7,37 @@ using Microsoft.Net.Http.Headers;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Serves the files of <c>src/Api/Console</c> at <c>/console</c>. They hold no data, so they need no API key: the console asks for one.</summary>
+/// <summary>
+/// Serves the files of <c>src/Api/Console</c> at <c>/console</c>. They hold no data, so they need no API key: the
+/// console asks for one.
+/// </summary>
 internal static class ConsoleFiles
 {
     private const string Root = "/console";
     private const string Index = Root + "/index.html";
 
-    /// <summary>The page holds an API key and shows users' data. So it loads only from this server, and the browser refuses to parse strings as markup.</summary>
-    private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+    /// <summary>
+    /// The page holds an API key and shows users' data. So it loads only from this server, and the browser refuses to
+    /// parse strings as markup.
+    /// </summary>
+    private const string Policy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
     public static void MapConsole(this IEndpointRouteBuilder routes, bool requiresKeys)
     {
-        foreach (var resource in typeof(GrainDbApi).Assembly.GetManifestResourceNames().Where(name => name.StartsWith(Root, StringComparison.Ordinal)))
+        foreach (
+            var resource in typeof(GrainDbApi)
+                .Assembly.GetManifestResourceNames()
+                .Where(name => name.StartsWith(Root, StringComparison.Ordinal))
+        )
         {
             var file = new Lazy<IResult>(() => Load(resource, requiresKeys));
             var path = resource == Index ? Root : resource.Replace('\\', '/'); // a build on Windows has backslashes
-            routes.MapGet(path, context => WriteAsync(context, file.Value)).Needs(Permission.Open).ExcludeFromDescription();
+            routes
+                .MapGet(path, context => WriteAsync(context, file.Value))
+                .Needs(Permission.Open)
+                .ExcludeFromDescription();
         }
     }
 
@@ -38,14 +52,15 @@ internal static class ConsoleFiles
         return Results.Bytes(bytes, $"{MediaTypeOf(resource)}; charset=utf-8", entityTag: tag);
     }
 
-    private static string MediaTypeOf(string resource) => Path.GetExtension(resource) switch
-    {
-        ".html" => "text/html",
-        ".js" => "text/javascript",
-        ".css" => "text/css",
-        ".svg" => "image/svg+xml",
-        _ => throw new InvalidOperationException($"{resource} has no known media type."),
-    };
+    private static string MediaTypeOf(string resource) =>
+        Path.GetExtension(resource) switch
+        {
+            ".html" => "text/html",
+            ".js" => "text/javascript",
+            ".css" => "text/css",
+            ".svg" => "image/svg+xml",
+            _ => throw new InvalidOperationException($"{resource} has no known media type."),
+        };
 
     private static Task WriteAsync(HttpContext context, IResult file)
     {

@@ -20,20 +20,25 @@ public static class DataDirectories
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"{setting} {directory}: not a usable directory: {exception.Message.ReplaceLineEndings(" ")}", exception);
+            throw new StartRefusedException(
+                $"{setting} {directory}: not a usable directory: {exception.Message.ReplaceLineEndings(" ")}",
+                exception
+            );
         }
     }
 
     /// <summary>
-    /// Locks the embedded cluster's data directory for this process. Each node locks its own directory too. This lock also covers the shared
-    /// membership table, and gives one error instead of one for each node.
+    /// Locks the embedded cluster's data directory for this process. Each node locks its own directory too. This lock
+    /// also covers the shared membership table, and gives one error instead of one for each node.
     /// </summary>
     public static FileLock LockEmbedded(EmbeddedOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         var path = Path.Combine(options.DataDirectory, "embedded.lock");
         var held = FileLock.TryTake(path)
-            ?? throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: in use by another graindb process ({path} is locked)");
+            ?? throw new StartRefusedException(
+                $"{Settings.Data.Option} {options.DataDirectory}: in use by another graindb process ({path} is locked)"
+            );
         held.Write($"{Environment.ProcessId}\n");
         return held;
     }

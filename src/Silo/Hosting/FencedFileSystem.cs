@@ -3,8 +3,8 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// The files as one host sees them. Orleans does not wait for running grain calls when a silo stops without draining. The fence keeps such late calls from
-/// changing files that the next host has opened.
+/// The files as one host sees them. Orleans does not wait for running grain calls when a silo stops without draining.
+/// The fence keeps such late calls from changing files that the next host has opened.
 /// </summary>
 internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
 {
@@ -71,7 +71,8 @@ internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
             return inner.TryLockDirectory(directory);
     }
 
-    private Changing Change(string path) => _changes.TryEnter() ? new(_changes) : throw new WalIOException("write", path, IOError, "the node has stopped");
+    private Changing Change(string path) =>
+        _changes.TryEnter() ? new(_changes) : throw new WalIOException("write", path, IOError, "the node has stopped");
 
     private readonly struct Changing(RunningCalls changes) : IDisposable
     {
@@ -104,7 +105,10 @@ internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
                 file.SetLength(length);
         }
 
-        /// <summary>A sync counts as a change: after it the host would take data for durable that the next host may have cut off.</summary>
+        /// <summary>
+        /// A sync counts as a change: after it the host would take data for durable that the next host may have cut
+        /// off.
+        /// </summary>
         public void SyncData()
         {
             using (fence.Change(Path))

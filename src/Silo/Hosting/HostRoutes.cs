@@ -8,13 +8,17 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// The routes of one host, as the HTTP server of the process calls them. For the host it is the server: it starts after the silo, and stops before it.
+/// The routes of one host, as the HTTP server of the process calls them. For the host it is the server: it starts after
+/// the silo, and stops before it.
 /// </summary>
 /// <param name="serve">Makes the process's server call these routes.</param>
 /// <param name="stop">Stops the process's server.</param>
 internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<CancellationToken, Task> stop) : IServer
 {
-    /// <summary>How long requests may go on at a host that was given up. Those that know their outcome end at once; the others would try until their time is up.</summary>
+    /// <summary>
+    /// How long requests may go on at a host that was given up. Those that know their outcome end at once; the others
+    /// would try until their time is up.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
 
     private readonly RunningCalls _requests = new();
@@ -22,19 +26,25 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     private volatile Target? _target;
     private Task? _preparing;
 
-    /// <summary>Not the same as having no target: a host that is given up during its start may still build its routes.</summary>
+    /// <summary>
+    /// Not the same as having no target: a host that is given up during its start may still build its routes.
+    /// </summary>
     private volatile bool _isClosed;
 
     public IFeatureCollection Features { get; } = new FeatureCollection();
 
     /// <summary>Takes the application's requests from here. Call this before you add middleware.</summary>
-    public void Enter(WebApplication application) => application.Use(pipeline =>
-    {
-        _target = new Target(pipeline, application.Services.GetRequiredService<IServiceScopeFactory>());
-        return pipeline;
-    });
+    public void Enter(WebApplication application) =>
+        application.Use(pipeline =>
+        {
+            _target = new Target(pipeline, application.Services.GetRequiredService<IServiceScopeFactory>());
+            return pipeline;
+        });
 
-    /// <summary>Begins to compile the routes. If keys are required and a route has no role, the host's start fails. Call this after the last route was mapped.</summary>
+    /// <summary>
+    /// Begins to compile the routes. If keys are required and a route has no role, the host's start fails. Call this
+    /// after the last route was mapped.
+    /// </summary>
     public void Prepare(IEndpointRouteBuilder routes, bool requiresKeys)
     {
         _preparing = PrepareAsync();
@@ -59,7 +69,10 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
         return true;
     }
 
-    /// <summary>Takes no more requests, and leaves the process's server running. Completes when the running requests are answered.</summary>
+    /// <summary>
+    /// Takes no more requests, and leaves the process's server running. Completes when the running requests are
+    /// answered.
+    /// </summary>
     public Task CloseAsync()
     {
         (_isClosed, _target) = (true, null);
@@ -70,12 +83,16 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
     public async Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
         where TContext : notnull
     {
-        await (_preparing ?? throw new InvalidOperationException("The routes were not prepared, so their roles are not checked.")).WaitAsync(cancellationToken);
+        await (
+            _preparing
+            ?? throw new InvalidOperationException("The routes were not prepared, so their roles are not checked.")
+        ).WaitAsync(cancellationToken);
         if (!_isClosed)
             await serve(this);
     }
 
-    public Task StopAsync(CancellationToken cancellationToken) => _isClosed || _target is null ? Task.CompletedTask : stop(cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        _isClosed || _target is null ? Task.CompletedTask : stop(cancellationToken);
 
     /// <summary>The server belongs to the process, and stays.</summary>
     public void Dispose() => _abandoned.Dispose();
@@ -99,19 +116,34 @@ internal sealed class HostRoutes(Func<HostRoutes, Task> serve, Func<Cancellation
             await AnswerAbandonedAsync(context);
     }
 
-    /// <summary>ASP.NET stops writing a body without an error when a request is cancelled. The client must not take such an answer for a whole one.</summary>
+    /// <summary>
+    /// ASP.NET stops writing a body without an error when a request is cancelled. The client must not take such an
+    /// answer for a whole one.
+    /// </summary>
     private static Task AnswerAbandonedAsync(HttpContext context)
     {
-        if (context.Response.HasStarted || context.Response.BodyWriter is { CanGetUnflushedBytes: true, UnflushedBytes: > 0 })
+        if (
+            context.Response.HasStarted
+            || context.Response.BodyWriter is { CanGetUnflushedBytes: true, UnflushedBytes: > 0 }
+        )
         {
             context.Abort();
             return Task.CompletedTask;
         }
 
         context.Response.Clear();
-        return ProblemMapper.WriteAsync(context, HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)
-            ? Failure.NotApplied(ErrorCode.Unavailable, "This node left its cluster during the request. Try again or use another node.")
-            : Failure.Unknown(ErrorCode.OutcomeUnknown, "This node left its cluster during the request, which may have taken effect."));
+        return ProblemMapper.WriteAsync(
+            context,
+            HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)
+                ? Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "This node left its cluster during the request. Try again or use another node."
+                )
+                : Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    "This node left its cluster during the request, which may have taken effect."
+                )
+        );
     }
 
     private sealed record Target(RequestDelegate Pipeline, IServiceScopeFactory Scopes);

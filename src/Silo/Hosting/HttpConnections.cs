@@ -5,24 +5,29 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Tracks the listening sockets and open connections of HTTP, so that a node can stop without breaking a request. When Kestrel stops, it closes every
-/// connection without a running request, even if a request has arrived that it has not read yet. So before that, the node stops listening and
-/// waits until all open connections have ended; every answer closes its connection then.
+/// Tracks the listening sockets and open connections of HTTP, so that a node can stop without breaking a request. When
+/// Kestrel stops, it closes every connection without a running request, even if a request has arrived that it has not
+/// read yet. So before that, the node stops listening and waits until all open connections have ended; every answer
+/// closes its connection then.
 /// </summary>
 public sealed class HttpConnections(TimeProvider time) : IDisposable
 {
-    /// <summary>Longest wait for connections to end. Those that remain have long requests, for which Kestrel waits.</summary>
+    /// <summary>
+    /// Longest wait for connections to end. Those that remain have long requests, for which Kestrel waits.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Rounds without a change after which the remaining connections count as idle. Rounds are counted instead of time, because a process that gets no
-    /// processor time does not see new requests either.
+    /// Rounds without a change after which the remaining connections count as idle. Rounds are counted instead of time,
+    /// because a process that gets no processor time does not see new requests either.
     /// </summary>
     private const int QuietRounds = 25;
 
-    /// <summary>The same without open connections. Kestrel may just have accepted one that is not counted yet.</summary>
+    /// <summary>
+    /// The same without open connections. Kestrel may just have accepted one that is not counted yet.
+    /// </summary>
     private const int EmptyRounds = 3;
 
     private readonly Lock _lock = new();
@@ -32,8 +37,8 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
     private int _begun;
 
     /// <summary>
-    /// Cancelled when the node no longer accepts connections. Then streams and long polls must end. If they ended earlier, their clients would
-    /// reconnect to this node.
+    /// Cancelled when the node no longer accepts connections. Then streams and long polls must end. If they ended
+    /// earlier, their clients would reconnect to this node.
     /// </summary>
     public CancellationToken Closed => _closed.Token;
 
@@ -56,7 +61,10 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
         listen.Use(next => connection => CountAsync(next, connection));
     }
 
-    /// <summary>Stops listening, and waits until the open connections have ended or are idle. Before this, answers must begin to close their connections.</summary>
+    /// <summary>
+    /// Stops listening, and waits until the open connections have ended or are idle. Before this, answers must begin to
+    /// close their connections.
+    /// </summary>
     public async Task DrainAsync()
     {
         ListenSocket[] listening;
@@ -66,7 +74,11 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
         await _closed.CancelAsync();
         var started = time.GetTimestamp();
         var last = (Open: -1, Begun: -1);
-        for (var quiet = 0; quiet < (last.Open == 0 ? EmptyRounds : QuietRounds) && time.GetElapsedTime(started) < Patience;)
+        for (
+            var quiet = 0;
+            quiet < (last.Open == 0 ? EmptyRounds : QuietRounds) && time.GetElapsedTime(started) < Patience;
+
+        )
         {
             await Task.Delay(Round, time);
             var now = (Volatile.Read(ref _open), Volatile.Read(ref _begun));

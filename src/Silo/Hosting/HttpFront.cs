@@ -8,13 +8,17 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// The HTTP server of the process, or of one region in it. It outlives the hosts of the nodes, so its port and connections stay open while a node comes back. It passes each request
-/// to the routes of the current host, and answers by itself while there is none.
+/// The HTTP server of the process, or of one region in it. It outlives the hosts of the nodes, so its port and
+/// connections stay open while a node comes back. It passes each request to the routes of the current host, and answers
+/// by itself while there is none.
 /// </summary>
 internal sealed class HttpFront : IAsyncDisposable
 {
     /// <summary>Names no reason, because without a node no API key can be checked.</summary>
-    private static readonly Failure Away = Failure.NotApplied(ErrorCode.Unavailable, "This node is joining its cluster again. Try again or use another node.");
+    private static readonly Failure Away = Failure.NotApplied(
+        ErrorCode.Unavailable,
+        "This node is joining its cluster again. Try again or use another node."
+    );
 
     private readonly WebApplication _application;
     private readonly bool _hasOpenProbes;
@@ -26,7 +30,9 @@ internal sealed class HttpFront : IAsyncDisposable
         Options = options;
         _hasOpenProbes = options.HasOpenProbes || !options.RequiresKeys;
         Connections = new HttpConnections(time);
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production }
+        );
         builder.Logging.AddProcessLogging(options, configuration, start);
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = NodeHost.DrainTime);
@@ -58,7 +64,8 @@ internal sealed class HttpFront : IAsyncDisposable
     }
 
     /// <summary>Waits for running requests until the token is cancelled.</summary>
-    public Task StopAsync(CancellationToken cancellationToken) => _hasStarted ? _application.StopAsync(cancellationToken) : Task.CompletedTask;
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        _hasStarted ? _application.StopAsync(cancellationToken) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
@@ -69,14 +76,19 @@ internal sealed class HttpFront : IAsyncDisposable
     private Task HandleAsync(HttpContext context)
     {
         if (Readiness.IsDraining)
-            context.Response.OnStarting(EndConnection, context.Response); // else the next request could arrive while Kestrel closes the connection
+            // Else the next request could arrive while Kestrel closes the connection.
+            context.Response.OnStarting(EndConnection, context.Response);
         return _routes is { } routes && routes.TryHandle(context, out var handled) ? handled : AnswerAwayAsync(context);
     }
 
-    /// <summary>A supervisor must not restart a process that comes back by itself, so its probes of liveness and startup succeed.</summary>
+    /// <summary>
+    /// A supervisor must not restart a process that comes back by itself, so its probes of liveness and startup
+    /// succeed.
+    /// </summary>
     private Task AnswerAwayAsync(HttpContext context)
     {
-        var isProbe = _hasOpenProbes && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method));
+        var isProbe =
+            _hasOpenProbes && (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method));
         if (!isProbe || HealthEndpoints.FindWithoutNode(context.Request.Path, Readiness) is not { } status)
             return ProblemMapper.WriteAsync(context, Away);
         context.Response.Headers.CacheControl = "no-store";

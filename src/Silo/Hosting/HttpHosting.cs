@@ -11,7 +11,9 @@ using Scalar.AspNetCore;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Configures the web application: its address, the limits of its connections, and its routes. The API limits requests.</summary>
+/// <summary>
+/// Configures the web application: its address, the limits of its connections, and its routes. The API limits requests.
+/// </summary>
 public static class HttpHosting
 {
     public const int MaxConnections = 4096;
@@ -20,18 +22,32 @@ public static class HttpHosting
     private static readonly TimeSpan HeaderPatience = TimeSpan.FromSeconds(15);
 
     /// <summary>Adds the server, which belongs to the process.</summary>
-    public static void AddHttpServer(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections)
+    public static void AddHttpServer(
+        this WebApplicationBuilder builder,
+        ServerOptions options,
+        HttpConnections connections
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(connections);
-        var certificate = options.TlsCertificate is { } path ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System) : null;
-        builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
+        var certificate = options.TlsCertificate is { } path
+            ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System)
+            : null;
+        builder
+            .WebHost.UseKestrelCore()
+            .UseSockets(connections.Configure)
+            .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
         GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
 
     /// <summary>Adds the services of the routes, which belong to the host of a node.</summary>
-    public static void AddHttpRoutes(this WebApplicationBuilder builder, ServerOptions options, HttpConnections connections, Func<bool>? hasRegions = null)
+    public static void AddHttpRoutes(
+        this WebApplicationBuilder builder,
+        ServerOptions options,
+        HttpConnections connections,
+        Func<bool>? hasRegions = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
@@ -48,36 +64,61 @@ public static class HttpHosting
         application.MapStartPage(options);
         application.MapConsole(options.RequiresKeys);
         application.MapHealth();
-        application.MapPrometheusScrapingEndpoint("/metrics").WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).WithCacheControl(Caching.NotStored)
+        application
+            .MapPrometheusScrapingEndpoint("/metrics")
+            .WithMetadata(new HttpMethodMetadata([HttpMethods.Get]))
+            .WithCacheControl(Caching.NotStored)
             .Needs(Permission.Reader with { IsPage = true, AdmitsStaleKeys = true });
-        application.MapScalarApiReference("/docs", scalar =>
-        {
-            scalar.WithTitle("GrainDb").DisableDefaultFonts().DisableTelemetry().DisableAgent().DisableMcp().HideClientButton(); // load and call nothing outside this server
-            scalar.ShowDeveloperTools = DeveloperToolsVisibility.Never; // they upload the document
-            if (options.RequiresKeys)
-                scalar.AddPreferredSecuritySchemes(DocumentTransformer.SecurityScheme);
-        }).Needs(Permission.Manual);
-        application.MapOrleansDashboard("/dashboard").ExcludeFromDescription().Needs(Permission.Operator with { IsPage = true });
+        application
+            .MapScalarApiReference("/docs", scalar =>
+            {
+                scalar
+                    .WithTitle("GrainDb")
+                    .DisableDefaultFonts()
+                    .DisableTelemetry()
+                    .DisableAgent()
+                    .DisableMcp()
+                    .HideClientButton(); // load and call nothing outside this server
+                scalar.ShowDeveloperTools = DeveloperToolsVisibility.Never; // they upload the document
+                if (options.RequiresKeys)
+                    scalar.AddPreferredSecuritySchemes(DocumentTransformer.SecurityScheme);
+            })
+            .Needs(Permission.Manual);
+        application
+            .MapOrleansDashboard("/dashboard")
+            .ExcludeFromDescription()
+            .Needs(Permission.Operator with { IsPage = true });
     }
 
-    private static ApiOptions ApiOptionsOf(ServerOptions options, HttpConnections connections, Func<bool>? hasRegions) => new()
-    {
-        MaxValueBytes = options.MaxValueBytes,
-        RequiresKeys = options.RequiresKeys,
-        HasOpenProbes = options.HasOpenProbes,
-        MaxKeyAge = () => options.MaxKeyAge(hasRegions?.Invoke() == true),
-        Stopping = connections.Closed,
-        EffectiveConfiguration = options.Values.Shown().ToDictionary(),
-    };
+    private static ApiOptions ApiOptionsOf(
+        ServerOptions options,
+        HttpConnections connections,
+        Func<bool>? hasRegions
+    ) =>
+        new()
+        {
+            MaxValueBytes = options.MaxValueBytes,
+            RequiresKeys = options.RequiresKeys,
+            HasOpenProbes = options.HasOpenProbes,
+            MaxKeyAge = () => options.MaxKeyAge(hasRegions?.Invoke() == true),
+            Stopping = connections.Closed,
+            EffectiveConfiguration = options.Values.Shown().ToDictionary(),
+        };
 
-    private static void Configure(KestrelServerOptions kestrel, HttpBinding binding, HttpConnections connections, HttpsCertificate? certificate)
+    private static void Configure(
+        KestrelServerOptions kestrel,
+        HttpBinding binding,
+        HttpConnections connections,
+        HttpsCertificate? certificate
+    )
     {
         kestrel.Limits.MaxConcurrentConnections = MaxConnections;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.KeepAliveTimeout = KeepAlive;
         kestrel.Limits.RequestHeadersTimeout = HeaderPatience;
         if (binding.Address is { } address)
-            kestrel.Listen(address, binding.Port, ConfigureEndpoint); // not in ConfigureEndpointDefaults, which would replace that of the API
+            // Not in ConfigureEndpointDefaults, which would replace that of the API.
+            kestrel.Listen(address, binding.Port, ConfigureEndpoint);
         else
             kestrel.ListenLocalhost(binding.Port, ConfigureEndpoint);
 

@@ -6,10 +6,14 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// A listening socket that can close without breaking a connection. The kernel completes handshakes by itself, so a connection can have a request
-/// before the server accepts it. Closing the socket would reset it, and its client would not know the outcome of the request.
-/// <para>So closing has three steps. (1) A packet filter makes the kernel ignore new connections (Linux only). (2) The server accepts all existing ones.
-/// (3) The socket closes. A client that tried to connect in between retries by itself, and is refused.</para>
+/// A listening socket that can close without breaking a connection. The kernel completes handshakes by itself, so a
+/// connection can have a request before the server accepts it. Closing the socket would reset it, and its client would
+/// not know the outcome of the request.
+/// <para>
+/// So closing has three steps. (1) A packet filter makes the kernel ignore new connections (Linux only). (2) The server
+/// accepts all existing ones. (3) The socket closes. A client that tried to connect in between retries by itself, and
+/// is refused.
+/// </para>
 /// </summary>
 public sealed class ListenSocket
 {
@@ -19,7 +23,10 @@ public sealed class ListenSocket
     /// <summary>Time between two checks of the queue.</summary>
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Number of checks in a row that must find the queue empty, because a handshake can be half complete when the filter starts.</summary>
+    /// <summary>
+    /// Number of checks in a row that must find the queue empty, because a handshake can be half complete when the
+    /// filter starts.
+    /// </summary>
     private const int EmptyRounds = 3;
 
     private const int SolSocket = 1;
@@ -38,8 +45,11 @@ public sealed class ListenSocket
 
     private ListenSocket(Socket socket) => _socket = socket;
 
-    /// <summary>Binds a socket. <see cref="CloseAsync"/> disposes it, which ends the accept loop of the server.</summary>
-    public static ListenSocket Bind(EndPoint endPoint, out Socket socket) => new(socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint));
+    /// <summary>
+    /// Binds a socket. <see cref="CloseAsync"/> disposes it, which ends the accept loop of the server.
+    /// </summary>
+    public static ListenSocket Bind(EndPoint endPoint, out Socket socket) =>
+        new(socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint));
 
     /// <summary>Closes the socket once the server has accepted all connections.</summary>
     public async Task CloseAsync(TimeProvider time)
@@ -49,7 +59,7 @@ public sealed class ListenSocket
             if (OperatingSystem.IsLinux())
                 IgnoreNewConnections();
             var started = time.GetTimestamp();
-            for (var empty = 0; empty < EmptyRounds && time.GetElapsedTime(started) < Patience;)
+            for (var empty = 0; empty < EmptyRounds && time.GetElapsedTime(started) < Patience; )
             {
                 await Task.Delay(Round, time);
                 empty = _socket.Poll(0, SelectMode.SelectRead) ? 0 : empty + 1;
@@ -69,7 +79,11 @@ public sealed class ListenSocket
         try
         {
             var program = new BpfProgram((ushort)DropSyn.Length, pinned.AddrOfPinnedObject());
-            _socket.SetRawSocketOption(SolSocket, SoAttachFilter, MemoryMarshal.AsBytes(new ReadOnlySpan<BpfProgram>(in program)));
+            _socket.SetRawSocketOption(
+                SolSocket,
+                SoAttachFilter,
+                MemoryMarshal.AsBytes(new ReadOnlySpan<BpfProgram>(in program))
+            );
         }
         finally
         {

@@ -4,8 +4,8 @@ using GrainDb.Silo.Clustering;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// The hosts of all nodes of this process. They start together, and are given up together when one is lost: the nodes of an embedded cluster share the
-/// exporter of metrics, and what stalled one has stalled all.
+/// The hosts of all nodes of this process. They start together, and are given up together when one is lost: the nodes
+/// of an embedded cluster share the exporter of metrics, and what stalled one has stalled all.
 /// </summary>
 internal sealed class NodeGroup : IAsyncDisposable
 {
@@ -55,7 +55,9 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     public Task StopAsync() => Task.WhenAll(All.Select(node => node.StopAsync()));
 
-    /// <summary>Rounds are counted instead of time, so that a process that is suspended meanwhile does not end for that.</summary>
+    /// <summary>
+    /// Rounds are counted instead of time, so that a process that is suspended meanwhile does not end for that.
+    /// </summary>
     /// <exception cref="TimeoutException">A host did not come to rest within <see cref="RestTime"/>.</exception>
     public async Task GiveUpAsync()
     {
@@ -76,7 +78,12 @@ internal sealed class NodeGroup : IAsyncDisposable
     }
 
     /// <summary>Nodes that an earlier, smaller <c>--nodes</c> told to leave take their share again.</summary>
-    private async Task ActivateAsync(IEnumerable<RunningNode> nodes, string directory, TextWriter errors, CancellationToken cancellationToken)
+    private async Task ActivateAsync(
+        IEnumerable<RunningNode> nodes,
+        string directory,
+        TextWriter errors,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -93,14 +100,19 @@ internal sealed class NodeGroup : IAsyncDisposable
             {
                 // An earlier process was killed between the end of the removal and its note of it.
                 EmbeddedSize.NoteRemoved(directory, removed);
-                await errors.WriteLineAsync($"graindb: WARNING: no longer in the cluster: {string.Join(", ", removed)}. Start graindb again, and it begins anew");
+                await errors.WriteLineAsync(
+                    $"graindb: WARNING: no longer in the cluster: {string.Join(", ", removed)}. "
+                        + "Start graindb again, and it begins anew"
+                );
             }
 
             EmbeddedSize.KeepAll(directory);
         }
         catch (GrainDbException exception)
         {
-            await errors.WriteLineAsync($"graindb: WARNING: not all nodes take ranges; the next start tries again: {exception.Message}");
+            await errors.WriteLineAsync(
+                $"graindb: WARNING: not all nodes take ranges; the next start tries again: {exception.Message}"
+            );
         }
     }
 }

@@ -12,19 +12,32 @@ using Orleans.Dashboard;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Builds the hosts of this process: one with a silo and the HTTP routes for each region, and one with a silo for each further node of an embedded cluster. They
-/// start from empty builders, so that they bind no port and read no setting that is not named here.
+/// Builds the hosts of this process: one with a silo and the HTTP routes for each region, and one with a silo for each
+/// further node of an embedded cluster. They start from empty builders, so that they bind no port and read no setting
+/// that is not named here.
 /// </summary>
 internal static class NodeHost
 {
     /// <summary>Time limit for a host to drain.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Meters belong to the process. So a host exports them only if it is not given the <paramref name="metrics"/> of another one.</summary>
-    public static WebApplication BuildWithHttp(NodePlan plan, IConfiguration configuration, TimeProvider time, StartPhase start, HttpFront front, MeterProvider? metrics)
+    /// <summary>
+    /// Meters belong to the process. So a host exports them only if it is not given the <paramref name="metrics"/> of
+    /// another one.
+    /// </summary>
+    public static WebApplication BuildWithHttp(
+        NodePlan plan,
+        IConfiguration configuration,
+        TimeProvider time,
+        StartPhase start,
+        HttpFront front,
+        MeterProvider? metrics
+    )
     {
         var options = front.Options;
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production }
+        );
         AddNode(builder, plan, options, configuration, time, start);
         builder.Services.AddSingleton(front.Readiness);
         if (metrics is null)
@@ -41,9 +54,21 @@ internal static class NodeHost
         return application;
     }
 
-    public static IHost Build(NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
+    public static IHost Build(
+        NodePlan plan,
+        ServerOptions options,
+        IConfiguration configuration,
+        TimeProvider time,
+        StartPhase start
+    )
     {
-        var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        var builder = Host.CreateEmptyApplicationBuilder(
+            new HostApplicationBuilderSettings
+            {
+                ApplicationName = "graindb",
+                EnvironmentName = Environments.Production,
+            }
+        );
         AddNode(builder, plan, options, configuration, time, start);
         return builder.Build();
     }
@@ -57,7 +82,14 @@ internal static class NodeHost
         return storage;
     }
 
-    private static void AddNode(IHostApplicationBuilder builder, NodePlan plan, ServerOptions options, IConfiguration configuration, TimeProvider time, StartPhase start)
+    private static void AddNode(
+        IHostApplicationBuilder builder,
+        NodePlan plan,
+        ServerOptions options,
+        IConfiguration configuration,
+        TimeProvider time,
+        StartPhase start
+    )
     {
         builder.Logging.AddProcessLogging(options, configuration, start);
         var files = new FencedFileSystem(new MeteredFileSystem(new NativeFileSystem(), time));
@@ -66,11 +98,12 @@ internal static class NodeHost
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.Services.AddSingleton(options.Replication);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = DrainTime);
-        builder.UseOrleans(silo => silo
-            .AddGrainDbClustering(plan)
-            .AddActivityPropagation()
-            .AddDashboard(dashboard => dashboard.HideTrace = true)
-            .AddGrainDbNode(plan.Node, StorageFor(plan, options)));
+        builder.UseOrleans(silo =>
+            silo.AddGrainDbClustering(plan)
+                .AddActivityPropagation()
+                .AddDashboard(dashboard => dashboard.HideTrace = true)
+                .AddGrainDbNode(plan.Node, StorageFor(plan, options))
+        );
         if (plan.Regions is { } regions)
             builder.Services.AddRegionLinks(regions);
         builder.Services.ShareServices();

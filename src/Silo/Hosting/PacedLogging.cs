@@ -3,13 +3,15 @@ using System.Collections.Concurrent;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Limits repeated log entries, so that a permanent failure does not fill the disk. It writes the first entries of an event, then one every ten seconds:
-/// the newest one, with the number of entries that it left out.
+/// Limits repeated log entries, so that a permanent failure does not fill the disk. It writes the first entries of an
+/// event, then one every ten seconds: the newest one, with the number of entries that it left out.
 /// </summary>
 [ProviderAlias("Console")] // so that settings under Logging:Console apply
 internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : ILoggerProvider, ISupportExternalScope
 {
-    /// <summary>Entries of one event that are written before the limit applies. A start writes one for each range.</summary>
+    /// <summary>
+    /// Entries of one event that are written before the limit applies. A start writes one for each range.
+    /// </summary>
     public const int Burst = 50;
 
     /// <summary>Pause between entries of an event that repeats.</summary>
@@ -20,9 +22,12 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
     public LogSwitch Switch { get; init; } = new();
 
     public ILogger CreateLogger(string categoryName) =>
-        new Logger(inner.CreateLogger(categoryName), Switch, id => _allowances.GetOrAdd((categoryName, id), _ => new Allowance(time)));
+        new Logger(inner.CreateLogger(categoryName), Switch, id =>
+            _allowances.GetOrAdd((categoryName, id), _ => new Allowance(time))
+        );
 
-    public void SetScopeProvider(IExternalScopeProvider scopeProvider) => (inner as ISupportExternalScope)?.SetScopeProvider(scopeProvider);
+    public void SetScopeProvider(IExternalScopeProvider scopeProvider) =>
+        (inner as ISupportExternalScope)?.SetScopeProvider(scopeProvider);
 
     /// <summary>Writes the waiting entries, because the last ones before a process ends matter most.</summary>
     public void Dispose()
@@ -39,7 +44,13 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
 
         public bool IsEnabled(LogLevel logLevel) => logSwitch.Admits(logLevel) && inner.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (!IsEnabled(logLevel))
                 return;
@@ -51,7 +62,15 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
             }
 
             var text = formatter(state, exception); // format now, because the state may belong to a reused object
-            allowance.Keep(leftOut => inner.Log(logLevel, eventId, leftOut == 0 ? text : $"{text} ({leftOut} more like it were left out)", exception, static (line, _) => line));
+            allowance.Keep(leftOut =>
+                inner.Log(
+                    logLevel,
+                    eventId,
+                    leftOut == 0 ? text : $"{text} ({leftOut} more like it were left out)",
+                    exception,
+                    static (line, _) => line
+                )
+            );
         }
     }
 
@@ -70,10 +89,17 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
         {
             _time = time;
             _updated = time.GetTimestamp();
-            _timer = time.CreateTimer(static allowance => ((Allowance)allowance!).WriteNewest(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer = time.CreateTimer(
+                static allowance => ((Allowance)allowance!).WriteNewest(),
+                this,
+                Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan
+            );
         }
 
-        /// <summary>Whether an entry can be written now. If another one waits, it cannot, so that the order stays.</summary>
+        /// <summary>
+        /// Whether an entry can be written now. If another one waits, it cannot, so that the order stays.
+        /// </summary>
         public bool TryTake()
         {
             lock (_gate)

@@ -8,9 +8,15 @@ namespace GrainDb.Silo.Hosting;
 public static class ProcessLogging
 {
     /// <summary>
-    /// GrainDb logs from the configured level on, everything else from Warning on. The section <c>Logging:LogLevel</c> can change this by category.
+    /// GrainDb logs from the configured level on, everything else from Warning on. The section <c>Logging:LogLevel</c>
+    /// can change this by category.
     /// </summary>
-    public static void AddProcessLogging(this ILoggingBuilder logging, ServerOptions options, IConfiguration configuration, StartPhase start)
+    public static void AddProcessLogging(
+        this ILoggingBuilder logging,
+        ServerOptions options,
+        IConfiguration configuration,
+        StartPhase start
+    )
     {
         ArgumentNullException.ThrowIfNull(logging);
         ArgumentNullException.ThrowIfNull(options);
@@ -24,20 +30,33 @@ public static class ProcessLogging
         // Orleans logs a stack trace for each call to a node that is down. The callers handle these failures.
         logging.AddFilter("Orleans.Messaging", LogLevel.Critical);
 
-        // At every start Orleans' watchdog reports the uptime of the machine as a stall, because it begins to measure at zero.
+        // At every start Orleans' watchdog reports the uptime of the machine as a stall, because it begins to measure
+        // at zero.
         logging.AddFilter("Orleans.Runtime.Watchdog", LogLevel.Error);
         logging.AddConfiguration(configuration.GetSection("Logging"));
         if (options.LogFormat == LogFormat.Json)
             logging.AddJsonConsole(format => (format.UseUtcTimestamp, format.TimestampFormat) = (true, "O"));
         else
             logging.AddSimpleConsole(format =>
-                (format.SingleLine, format.UseUtcTimestamp, format.TimestampFormat, format.ColorBehavior) =
-                    (true, true, "yyyy-MM-ddTHH:mm:ss.fffZ ", LoggerColorBehavior.Disabled));
+                (format.SingleLine, format.UseUtcTimestamp, format.TimestampFormat, format.ColorBehavior) = (
+                    true,
+                    true,
+                    "yyyy-MM-ddTHH:mm:ss.fffZ ",
+                    LoggerColorBehavior.Disabled
+                )
+            );
         logging.ClearProviders();
         logging.Services.AddSingleton<ConsoleLoggerProvider>();
         logging.Services.AddSingleton<LogSwitch>();
-        logging.Services.AddSingleton<ILoggerProvider>(services =>
-            new PacedLogging(new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()), TimeProvider.System) { Switch = services.GetRequiredService<LogSwitch>() });
-        logging.Services.Configure<ConsoleLoggerOptions>(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+        logging.Services.AddSingleton<ILoggerProvider>(services => new PacedLogging(
+            new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()),
+            TimeProvider.System
+        )
+        {
+            Switch = services.GetRequiredService<LogSwitch>(),
+        });
+        logging.Services.Configure<ConsoleLoggerOptions>(console =>
+            console.LogToStandardErrorThreshold = LogLevel.Trace
+        );
     }
 }

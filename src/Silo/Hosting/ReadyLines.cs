@@ -6,7 +6,10 @@ using GrainDb.Silo.Membership.Files;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Prints a line for each node when it becomes ready, once in the life of the process. The log says why a node is not ready yet.</summary>
+/// <summary>
+/// Prints a line for each node when it becomes ready, once in the life of the process. The log says why a node is not
+/// ready yet.
+/// </summary>
 internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextWriter errors, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -17,7 +20,9 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
     /// <summary>The node's files of the cluster's own membership; null with another one.</summary>
     public ClusterDirectory? Cluster { get; set; }
 
-    /// <summary>Whether any node has been ready. Before that there are no clients, so there is nothing to drain.</summary>
+    /// <summary>
+    /// Whether any node has been ready. Before that there are no clients, so there is nothing to drain.
+    /// </summary>
     public bool HasAny
     {
         get
@@ -47,8 +52,15 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
     {
         await node.View.WaitUntilReadyAsync(cancellationToken).WaitAsync(cancellationToken);
         var file = new AdminKeyFile(
-            node.Services.GetRequiredService<IApiKeyStore>(), node.Services.GetRequiredService<IAuditLog>(), node.Name, new NativeFileSystem().SyncDirectory, time);
-        var directory = options is EmbeddedOptions ? options.DataDirectory : Path.Combine(options.DataDirectory, node.Name); // nodes can share a data directory
+            node.Services.GetRequiredService<IApiKeyStore>(),
+            node.Services.GetRequiredService<IAuditLog>(),
+            node.Name,
+            new NativeFileSystem().SyncDirectory,
+            time
+        );
+        // Nodes can share a data directory.
+        var directory =
+            options is EmbeddedOptions ? options.DataDirectory : Path.Combine(options.DataDirectory, node.Name);
         if (Cluster?.FirstKey is { } first)
         {
             await file.StoreAsync(first, cancellationToken);
@@ -60,7 +72,9 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         if (options.RequiresKeys && Cluster?.Origin?.Founder is not null)
             await errors.WriteLineAsync("graindb: requests need an API key; `graindb init` wrote the first admin key");
         else if (options.RequiresKeys)
-            await errors.WriteLineAsync($"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}");
+            await errors.WriteLineAsync(
+                $"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}"
+            );
     }
 
     private async Task AnnounceAsync(RunningNode node, CancellationToken cancellationToken)

@@ -1,6 +1,9 @@
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Counts calls that are under way, and admits no more once it is closed. It takes no lock, because every request and every write passes here.</summary>
+/// <summary>
+/// Counts calls that are under way, and admits no more once it is closed. It takes no lock, because every request and
+/// every write passes here.
+/// </summary>
 internal sealed class RunningCalls
 {
     private const int Closed = int.MinValue;

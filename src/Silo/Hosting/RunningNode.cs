@@ -7,7 +7,9 @@ using OrleansSilo = Orleans.Runtime.Silo;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>One host of a node, from its start until it stops in order or is given up (docs/adr/0028-comeback.md).</summary>
+/// <summary>
+/// One host of a node, from its start until it stops in order or is given up (docs/adr/0028-comeback.md).
+/// </summary>
 internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
 {
     /// <summary>Longest wait for requests at a host that was given up. No operation may take longer.</summary>
@@ -43,8 +45,8 @@ internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
     public Task StopAsync() => host.StopAsync(CancellationToken.None);
 
     /// <summary>
-    /// Stops without draining and without the network, also in the middle of the start. Afterwards the node's ports and data directory are free, and this host
-    /// changes no file any more.
+    /// Stops without draining and without the network, also in the middle of the start. Afterwards the node's ports and
+    /// data directory are free, and this host changes no file any more.
     /// </summary>
     public async Task GiveUpAsync()
     {
@@ -53,13 +55,15 @@ internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
         await _givenUp.CancelAsync();
         Get<ReplicaHost>().LeaveAtOnce();
         Get<DetachableTable>().Detach();
-        await Get<IClusterMembershipService>().Refresh(default, CancellationToken.None); // Orleans now fails all calls to other silos
+        // Orleans now fails all calls to other silos.
+        await Get<IClusterMembershipService>().Refresh(default, CancellationToken.None);
         await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await host.StopAsync(AtOnce).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var silo = Get<OrleansSilo>();
         if (!silo.SiloTerminated.IsCompleted)
         {
-            // Orleans refuses to stop a silo whose start has not finished. Its stages can be stopped, but disposing it would then wait for ever.
+            // Orleans refuses to stop a silo whose start has not finished. Its stages can be stopped, but disposing it
+            // would then wait for ever.
             await Get<ISiloLifecycleSubject>().OnStop(AtOnce);
             Termination(silo).TrySetResult(0);
         }

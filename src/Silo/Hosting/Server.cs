@@ -10,17 +10,22 @@ using GrainDb.Silo.Telemetry;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Starts, runs and stops the nodes of this process. If one is lost, it gives their hosts up and builds new ones.</summary>
+/// <summary>
+/// Starts, runs and stops the nodes of this process. If one is lost, it gives their hosts up and builds new ones.
+/// </summary>
 public sealed class Server : IAsyncDisposable
 {
     /// <summary>Time limit from the signal to the end of the process. The documentation promises 15 s.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(14);
 
-    /// <summary>If the signal comes during a start: the part of that time in which the start can still finish.</summary>
+    /// <summary>
+    /// If the signal comes during a start: the part of that time in which the start can still finish.
+    /// </summary>
     private static readonly TimeSpan LateStartTime = TimeSpan.FromSeconds(8);
 
     /// <summary>
-    /// How long a stopping node still serves new connections. Meanwhile load balancers see that it is not ready, and every answer closes its connection.
+    /// How long a stopping node still serves new connections. Meanwhile load balancers see that it is not ready, and
+    /// every answer closes its connection.
     /// </summary>
     private static readonly TimeSpan LeaveTime = TimeSpan.FromMilliseconds(500);
 
@@ -52,7 +57,13 @@ public sealed class Server : IAsyncDisposable
     /// <param name="output">Receives the ready lines.</param>
     /// <param name="errors">Receives all other messages.</param>
     /// <param name="time">The wall clock of all nodes.</param>
-    public Server(ServerOptions options, IConfiguration configuration, TextWriter output, TextWriter errors, TimeProvider time)
+    public Server(
+        ServerOptions options,
+        IConfiguration configuration,
+        TextWriter output,
+        TextWriter errors,
+        TimeProvider time
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         (_options, _addresses) = (options, [options.Http]);
@@ -74,11 +85,24 @@ public sealed class Server : IAsyncDisposable
         if (_options is SingleNodeOptions { Membership: var membership })
             await MembershipServer.PrepareAsync(membership, MembershipServer.Patience);
         await _errors.WriteLineAsync(_options.Values.Describe());
-        if (_options is SingleNodeOptions { InsecureNetwork: { } network } open && !(open.RequiresKeys && open.Membership is MembershipChoice.Own))
-            await _errors.WriteLineAsync($"graindb: WARNING: this node serves the network {network} without authentication: "
-                + "every machine there can read and change all data" + (_options.RequiresKeys ? " through the silo and gateway ports, which API keys do not protect" : ""));
+        if (
+            _options is SingleNodeOptions { InsecureNetwork: { } network } open
+            && !(open.RequiresKeys && open.Membership is MembershipChoice.Own)
+        )
+            await _errors.WriteLineAsync(
+                $"graindb: WARNING: this node serves the network {network} without authentication: "
+                    + "every machine there can read and change all data"
+                    + (
+                        _options.RequiresKeys
+                            ? " through the silo and gateway ports, which API keys do not protect"
+                            : ""
+                    )
+            );
         if (_options is { RequiresKeys: true, Http: { IsLoopback: false, IsHttps: false } })
-            await _errors.WriteLineAsync($"graindb: WARNING: API keys and data cross the network unencrypted; use https:// with {Settings.TlsCertificate.Option}");
+            await _errors.WriteLineAsync(
+                "graindb: WARNING: API keys and data cross the network unencrypted; "
+                    + $"use https:// with {Settings.TlsCertificate.Option}"
+            );
         if (CollectorSettings.Read(_configuration, _options.OtlpEndpoint).Problem is { } problem)
             await _errors.WriteLineAsync($"graindb: WARNING: {problem}");
         using var stopping = shutdown.Token.Register(_stopping.Start);
@@ -95,7 +119,10 @@ public sealed class Server : IAsyncDisposable
         }
     }
 
-    /// <summary>Does not dispose hosts that have not stopped, because disposing services in use would crash the process. They end with the process.</summary>
+    /// <summary>
+    /// Does not dispose hosts that have not stopped, because disposing services in use would crash the process. They
+    /// end with the process.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (!_abandoned && _group is not null)
@@ -103,7 +130,8 @@ public sealed class Server : IAsyncDisposable
         if (!_abandoned && _front is not null)
             await _front.DisposeAsync();
         if (_member is not null)
-            await _member.DisposeAsync(); // last, because a silo that stops writes its row, and other nodes may need this one's vote for theirs
+            // Last, because a silo that stops writes its row, and other nodes may need this one's vote for theirs.
+            await _member.DisposeAsync();
         _memberLogs?.Dispose();
         _dataLock?.Dispose();
     }
@@ -112,9 +140,13 @@ public sealed class Server : IAsyncDisposable
     private async Task<IReadOnlyList<NodePlan>> PlanAsync(CancellationToken shutdown)
     {
         if (_options is not SingleNodeOptions { Membership: MembershipChoice.Own } node)
-            return _regions is null ? NodePlan.For(_options, _size) : NodePlan.For((EmbeddedOptions)_options, _regions, _addresses);
+            return _regions is null
+                ? NodePlan.For(_options, _size)
+                : NodePlan.For((EmbeddedOptions)_options, _regions, _addresses);
         _memberLogs = LoggerFactory.Create(logging => logging.AddProcessLogging(_options, _configuration, _start));
-        _readyLines.Cluster = (_member = await GroupMember.StartAsync(node, TimeProvider.System, _memberLogs, shutdown)).Directory;
+        _readyLines.Cluster = (
+            _member = await GroupMember.StartAsync(node, TimeProvider.System, _memberLogs, shutdown)
+        ).Directory;
         return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }
 
@@ -132,7 +164,12 @@ public sealed class Server : IAsyncDisposable
 
             // A node that wakes up to a signal learns of its death only while HTTP drains.
             if (failure is null && !group.Lost.IsCompleted && (starting.IsCompleted || !comebacks.IsAway))
-                return await WaitForLateStartAsync(starting) ? await StopAsync(() => group.Lost.IsCompleted ? GiveUpAllAsync() : group.StopAsync(), shutdown.ByOperator) : ExitCode.Success;
+                return await WaitForLateStartAsync(starting)
+                    ? await StopAsync(
+                        () => group.Lost.IsCompleted ? GiveUpAllAsync() : group.StopAsync(),
+                        shutdown.ByOperator
+                    )
+                    : ExitCode.Success;
             if (shutdown.Token.IsCancellationRequested)
                 return await StopAsync(GiveUpAllAsync, shutdown.ByOperator);
 
@@ -145,24 +182,38 @@ public sealed class Server : IAsyncDisposable
                 return await StopAsync(front.StopAsync, shutdown.ByOperator);
             if (_options is EmbeddedOptions embedded)
             {
-                _size = _regions is null ? EmbeddedSize.Prepare(embedded) : null; // nodes may have been removed meanwhile
+                // Nodes may have been removed meanwhile.
+                _size = _regions is null ? EmbeddedSize.Prepare(embedded) : null;
                 plans = await PlanAsync(shutdown.Token);
             }
         }
     }
 
-    private NodeGroup Build(IReadOnlyList<NodePlan> plans, HttpFronts front, StartPhase start, bool isComeback, ShutdownSignal shutdown)
+    private NodeGroup Build(
+        IReadOnlyList<NodePlan> plans,
+        HttpFronts front,
+        StartPhase start,
+        bool isComeback,
+        ShutdownSignal shutdown
+    )
     {
         var nodes = front.BuildNodes(plans.Select(plan => plan with { IsComeback = isComeback }), start);
-        var group = new NodeGroup(nodes, _size, _options is EmbeddedOptions embedded && _size?.Wanted is not null ? new SurplusNodes(embedded, _errors, _time) : null);
+        var group = new NodeGroup(
+            nodes,
+            _size,
+            _options is EmbeddedOptions embedded && _size?.Wanted is not null
+                ? new SurplusNodes(embedded, _errors, _time)
+                : null
+        );
         front.Watch(group.Nodes);
         foreach (var node in group.Nodes)
         {
-            node.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() =>
-            {
-                if (!node.IsGivenUp)
-                    shutdown.Request();
-            });
+            node.Services.GetRequiredService<IHostApplicationLifetime>()
+                .ApplicationStopping.Register(() =>
+                {
+                    if (!node.IsGivenUp)
+                        shutdown.Request();
+                });
         }
 
         return group;
@@ -178,7 +229,12 @@ public sealed class Server : IAsyncDisposable
 
     /// <summary>Returns when a node is lost, the process is asked to stop, or an attempt to come back fails.</summary>
     /// <returns>Why the attempt failed; otherwise null.</returns>
-    private async Task<string?> RunAsync(NodeGroup group, Task starting, Comebacks comebacks, CancellationToken shutdown)
+    private async Task<string?> RunAsync(
+        NodeGroup group,
+        Task starting,
+        Comebacks comebacks,
+        CancellationToken shutdown
+    )
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
         var working = WorkAsync(over.Token);
@@ -192,7 +248,11 @@ public sealed class Server : IAsyncDisposable
         {
             // The caller finds out why.
         }
-        catch (Exception exception) when (starting.IsFaulted && comebacks.IsAway && exception is not (StartRefusedException or NodeStartException))
+        catch (Exception exception)
+            when (starting.IsFaulted
+                && comebacks.IsAway
+                && exception is not (StartRefusedException or NodeStartException)
+            )
         {
             return StartFailure.Explain(exception) ?? exception.ToString().ReplaceLineEndings(" ");
         }
@@ -222,8 +282,8 @@ public sealed class Server : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lets a first start finish although the process was asked to stop, so that the silos can stop in order. Returns false if it did not finish in time.
-    /// The process can then simply end, because no node has been ready.
+    /// Lets a first start finish although the process was asked to stop, so that the silos can stop in order. Returns
+    /// false if it did not finish in time. The process can then simply end, because no node has been ready.
     /// </summary>
     private async Task<bool> WaitForLateStartAsync(Task starting)
     {
@@ -236,8 +296,10 @@ public sealed class Server : IAsyncDisposable
         catch (TimeoutException) when (!starting.IsCompleted)
         {
             await _front.DrainAsync(); // the first node may already serve HTTP
-            await _errors.WriteLineAsync("graindb: stopped before it had started: "
-                + $"the start did not finish within {LateStartTime.TotalSeconds} s after the signal");
+            await _errors.WriteLineAsync(
+                "graindb: stopped before it had started: "
+                    + $"the start did not finish within {LateStartTime.TotalSeconds} s after the signal"
+            );
             _abandoned = true;
             return false;
         }
@@ -248,7 +310,9 @@ public sealed class Server : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns false if the hosts did not come to rest. New ones must not open their files then, so the process ends.</summary>
+    /// <summary>
+    /// Returns false if the hosts did not come to rest. New ones must not open their files then, so the process ends.
+    /// </summary>
     private async Task<bool> GiveUpAsync(NodeGroup group, string node, string reason)
     {
         try
@@ -264,7 +328,8 @@ public sealed class Server : IAsyncDisposable
         }
 
         _group = null;
-        Task.Run(() => group.DisposeAsync().AsTask()).Ignore(); // it waits for running requests, and for the collector of metrics
+        // It waits for running requests, and for the collector of metrics.
+        Task.Run(() => group.DisposeAsync().AsTask()).Ignore();
         return true;
     }
 
@@ -286,7 +351,10 @@ public sealed class Server : IAsyncDisposable
                 if (_regions is null)
                     _size = EmbeddedSize.Prepare(embedded);
                 else
-                    _options = embedded with { Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized) };
+                    _options = embedded with
+                    {
+                        Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized),
+                    };
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
                 if (Directory.Exists(membership))
                     Directory.Delete(membership, recursive: true); // no node uses it, because this process has the lock
@@ -325,7 +393,10 @@ public sealed class Server : IAsyncDisposable
         catch (Exception exception)
         {
             _abandoned = true;
-            var reason = exception is TimeoutException ? $"this took more than {StopTime.TotalSeconds} s" : exception.Message.ReplaceLineEndings(" ");
+            var reason =
+                exception is TimeoutException
+                    ? $"this took more than {StopTime.TotalSeconds} s"
+                    : exception.Message.ReplaceLineEndings(" ");
             await _errors.WriteLineAsync($"graindb: stopped without draining: {reason}");
             return ExitCode.Failed;
         }

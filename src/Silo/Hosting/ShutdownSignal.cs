@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Cancels a token at SIGTERM or SIGINT. A second signal has its default effect and ends the process at once.</summary>
+/// <summary>
+/// Cancels a token at SIGTERM or SIGINT. A second signal has its default effect and ends the process at once.
+/// </summary>
 public sealed class ShutdownSignal : IDisposable
 {
     private readonly CancellationTokenSource _requested = new();

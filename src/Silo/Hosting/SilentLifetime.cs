@@ -1,6 +1,9 @@
 namespace GrainDb.Silo.Hosting;
 
-/// <summary>Keeps a host from handling signals. Several hosts share the process, and <see cref="ShutdownSignal"/> handles its signals.</summary>
+/// <summary>
+/// Keeps a host from handling signals. Several hosts share the process, and <see cref="ShutdownSignal"/> handles its
+/// signals.
+/// </summary>
 public sealed class SilentLifetime : IHostLifetime
 {
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -4,19 +4,24 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// On Linux, lets the thread that receives data from a socket process it, instead of a thread of the pool. One thread then handles a whole read of a key
-/// in memory, which takes a quarter less processor time where nodes and clients share processors (docs/adr/0017-threads.md).
-/// <para>Such a thread must never wait or compute for long, because it serves many sockets. So <c>SocketThreadMiddleware</c> moves all other requests to
-/// the pool. Orleans reads its messages in the pool anyway, and flushes begin there.</para>
+/// On Linux, lets the thread that receives data from a socket process it, instead of a thread of the pool. One thread
+/// then handles a whole read of a key in memory, which takes a quarter less processor time where nodes and clients
+/// share processors (docs/adr/0017-threads.md).
+/// <para>
+/// Such a thread must never wait or compute for long, because it serves many sockets. So <c>SocketThreadMiddleware</c>
+/// moves all other requests to the pool. Orleans reads its messages in the pool anyway, and flushes begin there.
+/// </para>
 /// </summary>
 internal static class SocketThreads
 {
-    /// <summary>The runtime's switch for this, for the whole process. An operator turns it off by 0 in the environment.</summary>
+    /// <summary>
+    /// The runtime's switch for this, for the whole process. An operator turns it off by 0 in the environment.
+    /// </summary>
     public const string Switch = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
     /// <summary>
-    /// The runtime's setting for the number of these threads. GrainDb uses half the number of processors. With the runtime's default, one for each
-    /// processor, transfers over several ranges are slower.
+    /// The runtime's setting for the number of these threads. GrainDb uses half the number of processors. With the
+    /// runtime's default, one for each processor, transfers over several ranges are slower.
     /// </summary>
     public const string Count = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
@@ -24,7 +29,10 @@ internal static class SocketThreads
 
     private static bool AreUsed => OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(Switch) == On;
 
-    /// <summary>Sets the defaults. Call this before the process creates a socket, because the runtime reads the settings only once.</summary>
+    /// <summary>
+    /// Sets the defaults. Call this before the process creates a socket, because the runtime reads the settings only
+    /// once.
+    /// </summary>
     public static void Choose()
     {
         if (!OperatingSystem.IsLinux())

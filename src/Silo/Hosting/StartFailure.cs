@@ -37,7 +37,11 @@ public static class StartFailure
     {
         yield return exception;
         var inner = exception is AggregateException aggregate ? aggregate.InnerExceptions : [];
-        foreach (var cause in exception is AggregateException ? inner : exception.InnerException is { } one ? [one] : [])
+        foreach (
+            var cause in exception is AggregateException ? inner
+            : exception.InnerException is { } one ? [one]
+            : []
+        )
         {
             foreach (var deeper in Causes(cause))
                 yield return deeper;

@@ -10,11 +10,19 @@ namespace GrainDb.Silo.Hosting;
 internal static class StartPage
 {
     public static void MapStartPage(this IEndpointRouteBuilder routes, ServerOptions options) =>
-        routes.MapGet("/", context => WriteAsync(context, AddressOf(context.Request, options))).Needs(Permission.Manual).ExcludeFromDescription();
+        routes
+            .MapGet("/", context => WriteAsync(context, AddressOf(context.Request, options)))
+            .Needs(Permission.Manual)
+            .ExcludeFromDescription();
 
-    /// <summary>Returns the address in the request, because that works for this client. People copy it in commands, so it must be a plain host name.</summary>
+    /// <summary>
+    /// Returns the address in the request, because that works for this client. People copy it in commands, so it must
+    /// be a plain host name.
+    /// </summary>
     private static string AddressOf(HttpRequest request, ServerOptions options) =>
-        Uri.CheckHostName(request.Host.Host) == UriHostNameType.Unknown ? options.Http.Url : $"{request.Scheme}://{request.Host.Value}";
+        Uri.CheckHostName(request.Host.Host) == UriHostNameType.Unknown
+            ? options.Http.Url
+            : $"{request.Scheme}://{request.Host.Value}";
 
     private static Task WriteAsync(HttpContext context, string address)
     {
@@ -23,7 +31,12 @@ internal static class StartPage
         headers.CacheControl = "no-cache";
         headers.ContentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
         headers.XContentTypeOptions = "nosniff";
-        return context.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(Render(address, needsKey: Caller.Of(context) is not null)), context.RequestAborted).AsTask();
+        return context
+            .Response.Body.WriteAsync(
+                Encoding.UTF8.GetBytes(Render(address, needsKey: Caller.Of(context) is not null)),
+                context.RequestAborted
+            )
+            .AsTask();
     }
 
     internal static string Render(string address, bool needsKey = false)

@@ -1,14 +1,16 @@
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Silences log categories that would report a failed start again. The process itself reports the reason in its last line, while Orleans and the host
-/// would log it with stack traces.
+/// Silences log categories that would report a failed start again. The process itself reports the reason in its last
+/// line, while Orleans and the host would log it with stack traces.
 /// </summary>
 public sealed class StartPhase
 {
     private static readonly string[] Categories =
     [
-        "Orleans.Runtime.SiloLifecycleSubject", "Orleans.Runtime.Silo", "Orleans.Runtime.MembershipService.MembershipTableManager",
+        "Orleans.Runtime.SiloLifecycleSubject",
+        "Orleans.Runtime.Silo",
+        "Orleans.Runtime.MembershipService.MembershipTableManager",
         "Microsoft.Extensions.Hosting.Internal.Host",
     ];
 

@@ -6,8 +6,9 @@ using GrainDb.Silo.Configuration;
 namespace GrainDb.Silo.Hosting;
 
 /// <summary>
-/// Nodes that an embedded cluster has too many after it was started with a smaller <c>--nodes</c>. One after the other, the last first, they give their ranges away, stop, and are deleted
-/// with their files. A process that ends in between leaves the rest to its next start.
+/// Nodes that an embedded cluster has too many after it was started with a smaller <c>--nodes</c>. One after the other,
+/// the last first, they give their ranges away, stop, and are deleted with their files. A process that ends in between
+/// leaves the rest to its next start.
 /// </summary>
 internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, TimeProvider time)
 {
@@ -40,9 +41,13 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
                 await errors.WriteLineAsync($"graindb: {node.Name} gave its ranges away and is removed");
             }
         }
-        catch (Exception exception) when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
-            await errors.WriteLineAsync($"graindb: WARNING: {Settings.Nodes.Option} {options.Nodes}: {_hosts.Count} nodes too many still run: {exception.Message}");
+            await errors.WriteLineAsync(
+                $"graindb: WARNING: {Settings.Nodes.Option} {options.Nodes}: {_hosts.Count} nodes too many still run: "
+                    + $"{exception.Message}"
+            );
         }
         catch (OperationCanceledException)
         {
@@ -63,7 +68,11 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
             {
                 return; // an earlier start came so far
             }
-            catch (GrainDbException exception) when (exception.Failure.Code is Interfaces.Errors.ErrorCode.Unavailable or Interfaces.Errors.ErrorCode.OutcomeUnknown)
+            catch (GrainDbException exception)
+                when (exception.Failure.Code
+                        is Interfaces.Errors.ErrorCode.Unavailable
+                            or Interfaces.Errors.ErrorCode.OutcomeUnknown
+                )
             {
                 await Task.Delay(Round, time, stopping); // the cluster is still starting
             }
@@ -76,13 +85,19 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
             {
                 operation = await topology.GetOperationAsync(operation.Id, stopping);
             }
-            catch (GrainDbException exception) when (exception.Failure.Code is Interfaces.Errors.ErrorCode.Unavailable or Interfaces.Errors.ErrorCode.OutcomeUnknown)
+            catch (GrainDbException exception)
+                when (exception.Failure.Code
+                        is Interfaces.Errors.ErrorCode.Unavailable
+                            or Interfaces.Errors.ErrorCode.OutcomeUnknown
+                )
             {
                 // The meta range has no leader now.
             }
         }
 
         if (operation is { State: OperationState.Cancelled })
-            throw new GrainDbException(Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, $"the removal of {name} was cancelled"));
+            throw new GrainDbException(
+                Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, $"the removal of {name} was cancelled")
+            );
     }
 }

@@ -13,8 +13,9 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a database's first membership group begins. Each prepares one file with a new
-/// authority and a first token, and puts it in place by a rename at its end. So after a crash the command can be repeated.
+/// <c>graindb init</c> and <c>graindb migrate-membership</c>: the only two ways in which a database's first membership
+/// group begins. Each prepares one file with a new authority and a first token, and puts it in place by a rename at its
+/// end. So after a crash the command can be repeated.
 /// </summary>
 internal static class Founding
 {
@@ -28,7 +29,9 @@ internal static class Founding
     {
         var configuration = ConfigurationSources.Load(where);
         var data = ServerOptionsReader.Read(configuration, where.Settings, Settings.Data);
-        var region = where.Settings.ContainsKey(Settings.Region.Key) ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Region) : null;
+        var region = where.Settings.ContainsKey(Settings.Region.Key)
+            ? ServerOptionsReader.Read(configuration, where.Settings, Settings.Region)
+            : null;
         if (isMigration)
             Migrate(data, ServerOptionsReader.Read(configuration, where.Settings, Settings.Node), output, time, region);
         else
@@ -44,20 +47,30 @@ internal static class Founding
         if (IsPrepared(data))
             throw new StartRefusedException($"init {data}: already prepared; start the first node there");
         if (Directory.EnumerateDirectories(data).FirstOrDefault(node => HasData(node) || HasJoined(node)) is { } used)
-            throw new StartRefusedException($"init {data}: {used} belongs to a database; init needs a directory without nodes");
+            throw new StartRefusedException(
+                $"init {data}: {used} belongs to a database; init needs a directory without nodes"
+            );
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
         SecretFile.Write(Path.Combine(data, AdminKeyFile), secret);
         var prepared = Path.Combine(data, Prepared);
-        SecretFile.Write(prepared + ".new", JsonSerializer.Serialize(Prepare(data, key, time), FileJson.Default.FoundingFile));
+        SecretFile.Write(
+            prepared + ".new",
+            JsonSerializer.Serialize(Prepare(data, key, time), FileJson.Default.FoundingFile)
+        );
         files.Rename(prepared + ".new", prepared);
         files.SyncDirectory(data);
         output.WriteLine($"admin key:    {Path.Combine(data, AdminKeyFile)}");
         Describe(data, output);
         output.WriteLine($"Start the first node:  graindb --node NAME --data {data} --advertise ADDRESS");
-        output.WriteLine("Start each other one:  graindb --node NAME --advertise ADDRESS --join FIRST-ADDRESS --token-file FILE");
+        output.WriteLine(
+            "Start each other one:  graindb --node NAME --advertise ADDRESS --join FIRST-ADDRESS --token-file FILE"
+        );
     }
 
-    /// <summary>Makes a stopped node of an existing database the first of a new group. Without a region that group takes the nodes of all regions.</summary>
+    /// <summary>
+    /// Makes a stopped node of an existing database the first of a new group. Without a region that group takes the
+    /// nodes of all regions.
+    /// </summary>
     /// <exception cref="StartRefusedException">The node has no database, or is in a group.</exception>
     public static void Migrate(string data, string node, TextWriter output, TimeProvider time, string? region = null)
     {
@@ -67,23 +80,33 @@ internal static class Founding
         using var stopped = DirectoryLock.Acquire(new NativeFileSystem(), directory);
         var cluster = ClusterOf(directory);
         if (cluster.HasJoined)
-            throw new StartRefusedException($"migrate-membership: node {node} already uses the cluster's own membership ({cluster.Path})");
+            throw new StartRefusedException(
+                $"migrate-membership: node {node} already uses the cluster's own membership ({cluster.Path})"
+            );
         cluster.Create();
         var prepared = Prepare(data, firstKey: null, time);
         cluster.Founding = prepared with { Record = prepared.Record with { Region = region, FirstRegion = region } };
         Describe(data, output);
-        output.WriteLine($"Start node {node} without --membership and --bootstrap. Give the others --join and --token-file in their place.");
+        output.WriteLine(
+            $"Start node {node} without --membership and --bootstrap. "
+                + "Give the others --join and --token-file in their place."
+        );
     }
 
     /// <summary>Whether <see cref="Init"/> has run in a data directory, and no node has started there since.</summary>
     public static bool IsPrepared(string data) => File.Exists(Path.Combine(data, Prepared));
 
-    /// <summary>Gives what <see cref="Init"/> prepared to a new node. Of two nodes that try at once, one gets it.</summary>
+    /// <summary>
+    /// Gives what <see cref="Init"/> prepared to a new node. Of two nodes that try at once, one gets it.
+    /// </summary>
     public static void TryClaim(string data, ClusterDirectory directory)
     {
         try
         {
-            directory.Files.Rename(Path.Combine(data, Prepared), Path.Combine(directory.Path, ClusterDirectory.FoundingName));
+            directory.Files.Rename(
+                Path.Combine(data, Prepared),
+                Path.Combine(directory.Path, ClusterDirectory.FoundingName)
+            );
         }
         catch (IOException) when (!IsPrepared(data))
         {
@@ -94,24 +117,40 @@ internal static class Founding
         directory.Files.SyncDirectory(data);
     }
 
-    /// <summary>Two membership tables would make two clusters of one database, and a forgotten <see cref="Init"/> a second database.</summary>
-    /// <exception cref="StartRefusedException">The directory is meant for the cluster's own membership, and the server is started with another table.</exception>
+    /// <summary>
+    /// Two membership tables would make two clusters of one database, and a forgotten <see cref="Init"/> a second
+    /// database.
+    /// </summary>
+    /// <exception cref="StartRefusedException">
+    /// The directory is meant for the cluster's own membership, and the server is started with another table.
+    /// </exception>
     public static void RequireSameMembership(ServerOptions options)
     {
         if (options is SingleNodeOptions { Membership: MembershipChoice.Own })
             return;
-        var remedy = $"start it with {Settings.Node.Option}, and without {Settings.Membership.Option} and {Settings.Bootstrap.Option}";
+        var remedy =
+            $"start it with {Settings.Node.Option}, "
+            + $"and without {Settings.Membership.Option} and {Settings.Bootstrap.Option}";
         if (IsPrepared(options.DataDirectory))
-            throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: `graindb init` prepared it for the cluster's own membership; {remedy}");
-        var nodes = options is SingleNodeOptions single ? [single.NodeDirectory] : Directory.GetDirectories(options.DataDirectory);
+            throw new StartRefusedException(
+                $"{Settings.Data.Option} {options.DataDirectory}: "
+                    + $"`graindb init` prepared it for the cluster's own membership; {remedy}"
+            );
+        var nodes = options is SingleNodeOptions single
+            ? [single.NodeDirectory]
+            : Directory.GetDirectories(options.DataDirectory);
         if (Array.Find(nodes, HasJoined) is { } joined)
-            throw new StartRefusedException($"node {Path.GetFileName(joined)} in {options.DataDirectory} uses the cluster's own membership; {remedy}");
+            throw new StartRefusedException(
+                $"node {Path.GetFileName(joined)} in {options.DataDirectory} uses the cluster's own membership; "
+                    + $"{remedy}"
+            );
     }
 
     /// <summary>Whether a node has ever run in this directory.</summary>
     public static bool HasData(string node) => File.Exists(Path.Combine(node, "node.json"));
 
-    private static ClusterDirectory ClusterOf(string node) => new(Path.Combine(node, SingleNodeOptions.ClusterDirectoryName));
+    private static ClusterDirectory ClusterOf(string node) =>
+        new(Path.Combine(node, SingleNodeOptions.ClusterDirectoryName));
 
     private static bool HasJoined(string node) => ClusterOf(node).HasJoined;
 
@@ -121,14 +160,30 @@ internal static class Founding
         var authority = Authority.Create(time.GetUtcNow());
         var token = JoinToken.Create(Authority.FingerprintOf(authority.Certificate));
         SecretFile.Write(Path.Combine(data, TokenFile), token.Text);
-        DurableFile.Replace(new NativeFileSystem(), Path.Combine(data, AuthorityFile), Encoding.ASCII.GetBytes(authority.Certificate + "\n"));
+        DurableFile.Replace(
+            new NativeFileSystem(),
+            Path.Combine(data, AuthorityFile),
+            Encoding.ASCII.GetBytes(authority.Certificate + "\n")
+        );
         var stored = token.ToStored("first", time.GetUtcNow(), JoinTokenLimits.DefaultLifetime);
-        return new FoundingFile(new ClusterRecord(ClusterRecord.CurrentFormat, Founder: null, authority, [stored], MembershipTableContent.Empty("")), firstKey);
+        return new FoundingFile(
+            new ClusterRecord(
+                ClusterRecord.CurrentFormat,
+                Founder: null,
+                authority,
+                [stored],
+                MembershipTableContent.Empty("")
+            ),
+            firstKey
+        );
     }
 
     private static void Describe(string data, TextWriter output)
     {
-        output.WriteLine($"join token:   {Path.Combine(data, TokenFile)} (valid for {JoinTokenLimits.DefaultLifetime.TotalHours} hours)");
+        output.WriteLine(
+            $"join token:   {Path.Combine(data, TokenFile)} (valid for "
+                + $"{JoinTokenLimits.DefaultLifetime.TotalHours} hours)"
+        );
         output.WriteLine($"for clients:  {Path.Combine(data, AuthorityFile)} (the cluster's certificate authority)");
     }
 }

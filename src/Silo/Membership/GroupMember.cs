@@ -15,8 +15,9 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// This process as a member of a cluster with its own membership: its certificate, its cluster port, its replica of the group's value, and its link to the
-/// group's leader. It starts before the silo, and outlives silos that are declared dead. See docs/protocols/membership.md.
+/// This process as a member of a cluster with its own membership: its certificate, its cluster port, its replica of the
+/// group's value, and its link to the group's leader. It starts before the silo, and outlives silos that are declared
+/// dead. See docs/protocols/membership.md.
 /// </summary>
 internal sealed class GroupMember : IAsyncDisposable
 {
@@ -35,23 +36,50 @@ internal sealed class GroupMember : IAsyncDisposable
     private readonly ClusterPort _port;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly StrongBox<int> _joins = new(), _farJoins = new();
+    private readonly StrongBox<int> _joins = new(),
+        _farJoins = new();
     private volatile NodeCertificate _certificate;
     private Task _running = Task.CompletedTask;
 
-    private GroupMember(SingleNodeOptions options, Sender self, DirectoryLock held, NodeCertificate certificate, TimeProvider time, ILoggerFactory logging)
+    private GroupMember(
+        SingleNodeOptions options,
+        Sender self,
+        DirectoryLock held,
+        NodeCertificate certificate,
+        TimeProvider time,
+        ILoggerFactory logging
+    )
     {
-        (_options, _lock, _certificate, _time, _logger) = (options, held, certificate, time, logging.CreateLogger<GroupMember>());
+        (_options, _lock, _certificate, _time, _logger) = (
+            options,
+            held,
+            certificate,
+            time,
+            logging.CreateLogger<GroupMember>()
+        );
         Directory = new ClusterDirectory(options.ClusterDirectory);
         Self = self with { Region = Directory.Origin?.Region };
-        Trust = new ClusterTrust(Directory.Authority ?? throw new StartRefusedException($"{Directory.Path} lacks ca.pem; copy it from another node"));
-        _addresses = new AddressBook(new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), Self.Region), Directory.Addresses ?? []);
+        Trust = new ClusterTrust(
+            Directory.Authority
+                ?? throw new StartRefusedException($"{Directory.Path} lacks ca.pem; copy it from another node")
+        );
+        _addresses = new AddressBook(
+            new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), Self.Region),
+            Directory.Addresses ?? []
+        );
         _client = ClusterClient.Of(Trust, () => _certificate);
         _transport = new GroupTransport(_client, _addresses);
         _port = new ClusterPort(Trust, () => _certificate, logging);
         Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, time, _logger);
         Link = new LeaderLink(Greet, options.Join, _addresses, _client, time, _logger);
-        Regions = new OtherRegions(Greet, options.Join, _addresses, _client, (to, token) => ClusterClient.OpenLinkAsync(Trust, () => _certificate, to, token), time);
+        Regions = new OtherRegions(
+            Greet,
+            options.Join,
+            _addresses,
+            _client,
+            (to, token) => ClusterClient.OpenLinkAsync(Trust, () => _certificate, to, token),
+            time
+        );
     }
 
     public Sender Self { get; }
@@ -71,30 +99,58 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <summary>The silo for which greetings vouch; null while none runs.</summary>
     public string? Silo { get; set; }
 
-    /// <summary>A node's state in the database, as the newest silo of this process last saw it; null if that does not know the node.</summary>
+    /// <summary>
+    /// A node's state in the database, as the newest silo of this process last saw it; null if that does not know the
+    /// node.
+    /// </summary>
     public Func<string, NodeState?> StateOf { get; set; } = _ => null;
 
-    /// <summary>Whether a node is known to be no part of the database: it was removed, or has only got a certificate.</summary>
+    /// <summary>
+    /// Whether a node is known to be no part of the database: it was removed, or has only got a certificate.
+    /// </summary>
     public Func<string, bool> IsStranger { get; set; } = _ => false;
 
     /// <summary>Cancelled when the process is asked to stop.</summary>
     public CancellationToken Stopping { get; private init; }
 
-    /// <summary>Gets a certificate if the node has none, and opens the cluster port. Does not wait for the group's leader.</summary>
+    /// <summary>
+    /// Gets a certificate if the node has none, and opens the cluster port. Does not wait for the group's leader.
+    /// </summary>
     /// <exception cref="StartRefusedException">The node cannot join.</exception>
-    public static async Task<GroupMember> StartAsync(SingleNodeOptions options, TimeProvider time, ILoggerFactory logging, CancellationToken stopping)
+    public static async Task<GroupMember> StartAsync(
+        SingleNodeOptions options,
+        TimeProvider time,
+        ILoggerFactory logging,
+        CancellationToken stopping
+    )
     {
         var directory = new ClusterDirectory(options.ClusterDirectory);
-        if (!System.IO.Directory.Exists(directory.Path) && !Founding.IsPrepared(options.DataDirectory) && (options.Join.Count == 0 || options.TokenFile is null))
+        if (
+            !System.IO.Directory.Exists(directory.Path)
+            && !Founding.IsPrepared(options.DataDirectory)
+            && (options.Join.Count == 0 || options.TokenFile is null)
+        )
             throw new StartRefusedException(Enrolment.WhyNot(options, null));
         System.IO.Directory.CreateDirectory(options.NodeDirectory);
         directory.Create();
-        var self = new Sender(options.Name, Guid.NewGuid(), options.ClusterAddress(options.ClusterPort == 0 ? FreePorts.Take(options.Advertise, 1)[0] : options.ClusterPort));
+        var self = new Sender(
+            options.Name,
+            Guid.NewGuid(),
+            options.ClusterAddress(
+                options.ClusterPort == 0 ? FreePorts.Take(options.Advertise, 1)[0] : options.ClusterPort
+            )
+        );
         var held = DirectoryLock.Acquire(directory.Files, directory.Path);
         GroupMember? member = null;
         try
         {
-            var certificate = await new Enrolment(options, self, directory, time, logging.CreateLogger<GroupMember>()).RunAsync(stopping);
+            var certificate = await new Enrolment(
+                options,
+                self,
+                directory,
+                time,
+                logging.CreateLogger<GroupMember>()
+            ).RunAsync(stopping);
             member = new GroupMember(options, self, held, certificate, time, logging) { Stopping = stopping };
             await member.StartAsync();
             return member;
@@ -111,7 +167,9 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <summary>Waits until the group has a leader, and the certificate names this node's hosts.</summary>
     public async Task JoinAsync()
     {
-        while (await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), LeaderPatience, Stopping) is null)
+        while (
+            await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), LeaderPatience, Stopping) is null
+        )
             Stopping.ThrowIfCancellationRequested();
         await RenewAsync(Stopping);
     }
@@ -156,33 +214,62 @@ internal sealed class GroupMember : IAsyncDisposable
         MapLeader<TokenChange, JoinTokenInfo[]>(Calls.Tokens, (leader, change) => leader.ChangeTokensAsync(change));
         await _port.StartAsync(new IPEndPoint(_options.Advertise, new Uri($"https://{Self.Address}").Port));
         Regions.Tick(IsStranger, _ending.Token); // the silo must know the other regions from its start
-        _running = Task.WhenAll(Task.Run(() => Link.RunAsync(_ending.Token)), Task.Run(TickAsync), Task.Run(KeepRenewingAsync));
+        _running = Task.WhenAll(
+            Task.Run(() => Link.RunAsync(_ending.Token)),
+            Task.Run(TickAsync),
+            Task.Run(KeepRenewingAsync)
+        );
     }
 
-    private void MapLeader<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<GroupLeader, TRequest, Task<TAnswer?>> answer)
-        where TAnswer : class => _port.Map(call, request => Replica.Leader is { } leader ? answer(leader, request) : Task.FromResult<TAnswer?>(null));
+    private void MapLeader<TRequest, TAnswer>(
+        Call<TRequest, TAnswer> call,
+        Func<GroupLeader, TRequest, Task<TAnswer?>> answer
+    )
+        where TAnswer : class =>
+        _port.Map(call, request =>
+            Replica.Leader is { } leader ? answer(leader, request) : Task.FromResult<TAnswer?>(null)
+        );
 
     /// <summary>A node without a leader says so at once, and the caller asks another node.</summary>
     private Task<TAnswer?> PassOnAsync<TRequest, TAnswer>(Call<TRequest, TAnswer> call, TRequest request)
         where TAnswer : class => Link.AskAsync(call, request, TimeSpan.Zero, CancellationToken.None);
 
-    /// <summary>A copy of a running node's directory has that node's replica id, and would vote a second time. The original is where the copy last saw itself.</summary>
+    /// <summary>
+    /// A copy of a running node's directory has that node's replica id, and would vote a second time. The original is
+    /// where the copy last saw itself.
+    /// </summary>
     private async Task RefuseCopyAsync()
     {
-        if (Array.Find(Directory.Addresses ?? [], entry => entry.Node == Self.Node) is not { } before || before.Address == Self.Address)
+        if (
+            Array.Find(Directory.Addresses ?? [], entry => entry.Node == Self.Node) is not { } before
+            || before.Address == Self.Address
+        )
             return;
-        if ((await _client.TryAsync(before.Address, Calls.Greet, Greet() with { Addresses = null }, Stopping)).Answer?.Sender is { } other && other.Node == Self.Node)
+        if (
+            (await _client.TryAsync(before.Address, Calls.Greet, Greet() with { Addresses = null }, Stopping))
+                .Answer
+                ?.Sender
+                is { } other
+            && other.Node == Self.Node
+        )
             throw new StartRefusedException(Roll.NameInUse(other).Reason);
     }
 
-    /// <summary>Anybody can ask to join, so only a few requests at a time go on to the leader. A newcomer that gets no answer asks again.</summary>
+    /// <summary>
+    /// Anybody can ask to join, so only a few requests at a time go on to the leader. A newcomer that gets no answer
+    /// asks again.
+    /// </summary>
     private async Task<CertificateAnswer?> ForwardJoinAsync(CertificateOrder order)
     {
         order = order with { Token = order.Token ?? "" };
-        var answer = await WithinAsync(_joins, () => Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None));
+        var answer = await WithinAsync(_joins, () =>
+            Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None)
+        );
 
         // A region that does not answer must not hold up those who have a token of this one.
-        return answer?.Verdict == Verdict.BadToken ? await WithinAsync(_farJoins, async () => await Regions.AdmitAsync(order)) : answer;
+        return answer?.Verdict == Verdict.BadToken
+            ? await WithinAsync(_farJoins, async () => await Regions.AdmitAsync(order))
+            : answer;
 
         static async Task<CertificateAnswer?> WithinAsync(StrongBox<int> running, Func<Task<CertificateAnswer?>> ask)
         {
@@ -197,14 +284,21 @@ internal sealed class GroupMember : IAsyncDisposable
         }
     }
 
-    private Greeting Greet() => new(Self, Replica.Value?.Replica.Id, Silo, KnownVersion: null, _addresses.Entries, _addresses.Digest);
+    private Greeting Greet() =>
+        new(Self, Replica.Value?.Replica.Id, Silo, KnownVersion: null, _addresses.Entries, _addresses.Digest);
 
-    /// <summary>A node of another region only exchanges addresses. It gets no vote here, and does not take this node for its leader.</summary>
+    /// <summary>
+    /// A node of another region only exchanges addresses. It gets no vote here, and does not take this node for its
+    /// leader.
+    /// </summary>
     private async Task<GreetingAnswer?> AnswerAsync(Greeting greeting)
     {
         if (greeting.Addresses is { } known)
             _addresses.Merge(known);
-        var version = Replica.Leader is { } leader && !_addresses.IsFar(greeting.Sender.Region) ? await leader.HearAsync(greeting) : null;
+        var version =
+            Replica.Leader is { } leader && !_addresses.IsFar(greeting.Sender.Region)
+                ? await leader.HearAsync(greeting)
+                : null;
         return new GreetingAnswer(Self, version, greeting.Digest == _addresses.Digest ? null : _addresses.Entries);
     }
 
@@ -244,16 +338,29 @@ internal sealed class GroupMember : IAsyncDisposable
         if (!_certificate.IsDue(_options.CertificateHosts, _time.GetUtcNow()))
             return;
         using var key = Authority.NewKey();
-        var order = new CertificateOrder(Self, key.ExportSubjectPublicKeyInfo(), _options.CertificateHosts, Token: null);
+        var order = new CertificateOrder(
+            Self,
+            key.ExportSubjectPublicKeyInfo(),
+            _options.CertificateHosts,
+            Token: null
+        );
         var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, cancellationToken);
         try
         {
             if (answer?.Certificate is not { } certificate)
-                MembershipLog.NotRenewed(_logger, _certificate.End, answer?.Verdict.Reason ?? "the membership group has no leader");
+                MembershipLog.NotRenewed(
+                    _logger,
+                    _certificate.End,
+                    answer?.Verdict.Reason ?? "the membership group has no leader"
+                );
             else if (NodeCertificate.Of(certificate, key) is var renewed && renewed.End > _time.GetUtcNow())
                 MembershipLog.Renewed(_logger, (_certificate = Directory.Certificate = renewed).End);
             else
-                MembershipLog.NotRenewed(_logger, _certificate.End, "the new one has ended already; the clock of this node or of the group's leader is wrong");
+                MembershipLog.NotRenewed(
+                    _logger,
+                    _certificate.End,
+                    "the new one has ended already; the clock of this node or of the group's leader is wrong"
+                );
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

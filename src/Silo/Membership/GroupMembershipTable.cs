@@ -4,16 +4,24 @@ using GrainDb.Silo.Membership.Wire;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// Orleans' membership table, kept by the membership group. This is one silo's client of the group's leader, whose <c>Roll</c> has the rules. A refusal is
-/// <c>false</c> and never an exception, because Orleans keeps a vote that threw and casts it later.
+/// Orleans' membership table, kept by the membership group. This is one silo's client of the group's leader, whose
+/// <c>Roll</c> has the rules. A refusal is <c>false</c> and never an exception, because Orleans keeps a vote that threw
+/// and casts it later.
 /// </summary>
 /// <param name="member">The process.</param>
 /// <param name="self">The silo.</param>
 /// <param name="loss">Is told if the silo is declared dead before it has started.</param>
-/// <param name="membership">Orleans' view, which this table refreshes when the leader tells of a change. Late, because it depends on this table.</param>
+/// <param name="membership">
+/// Orleans' view, which this table refreshes when the leader tells of a change. Late, because it depends on this table.
+/// </param>
 /// <param name="time">The clock.</param>
-internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails self, SiloLoss loss, Func<IClusterMembershipService> membership, TimeProvider time)
-    : IMembershipTable, ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class GroupMembershipTable(
+    GroupMember member,
+    ILocalSiloDetails self,
+    SiloLoss loss,
+    Func<IClusterMembershipService> membership,
+    TimeProvider time
+) : IMembershipTable, ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -22,11 +30,15 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
     private volatile TableAnswer? _last;
     private volatile bool _isAlone;
 
-    /// <summary>Long enough for an election of the group. A silo that stops has no time for one that cannot succeed.</summary>
-    private TimeSpan Patience => member.Stopping.IsCancellationRequested ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(3);
+    /// <summary>
+    /// Long enough for an election of the group. A silo that stops has no time for one that cannot succeed.
+    /// </summary>
+    private TimeSpan Patience =>
+        member.Stopping.IsCancellationRequested ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(3);
 
     /// <summary>The silo gets its row just before Orleans first reads the table.</summary>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(GroupMembershipTable), ServiceLifecycleStage.RuntimeGrainServices - 1, EnterAsync);
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(GroupMembershipTable), ServiceLifecycleStage.RuntimeGrainServices - 1, EnterAsync);
 
     /// <summary>The group's first leader has made the table.</summary>
     public Task InitializeMembershipTable(bool tryInitTableVersion) => Task.CompletedTask;
@@ -38,7 +50,10 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
         var entrance = new Entrance(member.Self, OneNodePerName.NewRow(self, time).ToRow());
         var name = new NameWait(time);
         member.Silo = _silo;
-        while (await member.Link.AskAsync(Calls.Enter, entrance, Patience, cancellationToken) is var verdict && (verdict is null || !name.IsDone(verdict)))
+        while (
+            await member.Link.AskAsync(Calls.Enter, entrance, Patience, cancellationToken) is var verdict
+            && (verdict is null || !name.IsDone(verdict))
+        )
         {
             if (verdict?.Kind == VerdictKind.Dead)
                 loss.Report(SiloLoss.DeclaredDead); // the process cancels this start
@@ -49,26 +64,51 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
     }
 
     /// <summary>
-    /// The last nodes of a cluster that is shut down find no majority. Such a silo ends on what it last read, and its own row is not written. A later leader
-    /// declares it dead. No other silo hears of those versions, because silos do not gossip.
+    /// The last nodes of a cluster that is shut down find no majority. Such a silo ends on what it last read, and its
+    /// own row is not written. A later leader declares it dead. No other silo hears of those versions, because silos do
+    /// not gossip.
     /// </summary>
     public async Task<MembershipTableData> ReadAll()
     {
         var isStopping = member.Stopping.IsCancellationRequested;
-        if (!_isAlone && await member.Link.AskAsync(Calls.ReadTable, new TableRead(_silo, WantsTurn: isStopping), Patience, _disposed.Token) is { } answer)
+        if (
+            !_isAlone
+            && await member.Link.AskAsync(
+                Calls.ReadTable,
+                new TableRead(_silo, WantsTurn: isStopping),
+                Patience,
+                _disposed.Token
+            )
+                is { } answer
+        )
             _last = answer;
         else
             _isAlone = isStopping && _last is not null ? true : throw NoLeader();
         var (table, silences) = _last!;
         var now = time.GetUtcNow().UtcDateTime;
         return new MembershipTableData(
-            [.. table.Silos.Select(row => (silences.TryGetValue(row.Silo, out var silence) ? row with { IAmAliveTime = now - silence } : row).ToEntry())], table.ToTableVersion());
+            [
+                .. table.Silos.Select(row =>
+                    (
+                        silences.TryGetValue(row.Silo, out var silence)
+                            ? row with
+                            {
+                                IAmAliveTime = now - silence,
+                            }
+                            : row
+                    ).ToEntry()
+                ),
+            ],
+            table.ToTableVersion()
+        );
     }
 
     public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {
         var all = await ReadAll();
-        return all.TryGet(key) is { } row ? new MembershipTableData(row, all.Version) : new MembershipTableData(all.Version);
+        return all.TryGet(key) is { } row
+            ? new MembershipTableData(row, all.Version)
+            : new MembershipTableData(all.Version);
     }
 
     /// <summary>A silo has its row from the start. One that misses it was declared dead long ago.</summary>
@@ -94,7 +134,8 @@ internal sealed class GroupMembershipTable(GroupMember member, ILocalSiloDetails
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => Task.CompletedTask;
 
     /// <summary>Only tools and tests of Orleans call this.</summary>
-    public Task DeleteMembershipTableEntries(string clusterId) => Task.FromException(new InvalidOperationException("the cluster's own membership table cannot be deleted"));
+    public Task DeleteMembershipTableEntries(string clusterId) =>
+        Task.FromException(new InvalidOperationException("the cluster's own membership table cannot be deleted"));
 
     public void Dispose()
     {

@@ -9,11 +9,18 @@ using GrainDb.Silo.Membership.Leading;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// This node's replica of the group's value. Every node has one, which stays empty until a leader makes it a voter. One that breaks is opened again. One whose
-/// files are damaged or missing may have forgotten a promise, so it begins anew under another id, and the leader replaces the old voter.
+/// This node's replica of the group's value. Every node has one, which stays empty until a leader makes it a voter. One
+/// that breaks is opened again. One whose files are damaged or missing may have forgotten a promise, so it begins anew
+/// under another id, and the leader replaces the old voter.
 /// </summary>
-internal sealed class GroupReplica(string node, ClusterDirectory directory, AddressBook addresses, IReplicaTransport transport, TimeProvider time, ILogger logger)
-    : IAsyncDisposable
+internal sealed class GroupReplica(
+    string node,
+    ClusterDirectory directory,
+    AddressBook addresses,
+    IReplicaTransport transport,
+    TimeProvider time,
+    ILogger logger
+) : IAsyncDisposable
 {
     private static readonly TimeSpan ReopenPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CompactInterval = TimeSpan.FromMinutes(1);
@@ -50,7 +57,9 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
         if (value.Leader != _leader?.Value)
         {
             _leader?.Dispose();
-            _leader = value.Leader is { } leading ? new GroupLeader(leading, node, directory, addresses, time, logger) : null;
+            _leader = value.Leader is { } leading
+                ? new GroupLeader(leading, node, directory, addresses, time, logger)
+                : null;
         }
 
         _leader?.Tick(stateOf);
@@ -77,11 +86,14 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
         {
             try
             {
-                return Directory.Exists(directory.ReplicaPath) && directory.Files.ListFiles(directory.ReplicaPath).Count > 0
+                return
+                    Directory.Exists(directory.ReplicaPath)
+                    && directory.Files.ListFiles(directory.ReplicaPath).Count > 0
                     ? Open(known)
                     : throw new WalCorruptionException(directory.ReplicaPath, 0, "its files are missing");
             }
-            catch (Exception exception) when (exception is (WalCorruptionException and not UnknownFormatException) or InvalidDataException)
+            catch (Exception exception)
+                when (exception is (WalCorruptionException and not UnknownFormatException) or InvalidDataException)
             {
                 directory.Replica = null;
                 damage = exception.Message;
@@ -117,6 +129,17 @@ internal sealed class GroupReplica(string node, ClusterDirectory directory, Addr
         }
     }
 
-    private ReplicatedValue Open(ReplicaIdentity identity) => new(
-        new ReplicatedValueOptions(new(node, identity.Id), directory.ReplicaPath, identity.IsFirst, Guid.NewGuid, static work => _ = Task.Run(work), time), directory.Files, transport);
+    private ReplicatedValue Open(ReplicaIdentity identity) =>
+        new(
+            new ReplicatedValueOptions(
+                new(node, identity.Id),
+                directory.ReplicaPath,
+                identity.IsFirst,
+                Guid.NewGuid,
+                static work => _ = Task.Run(work),
+                time
+            ),
+            directory.Files,
+            transport
+        );
 }

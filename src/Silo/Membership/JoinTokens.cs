@@ -11,16 +11,26 @@ internal sealed class JoinTokens(GroupMember member, TimeProvider time) : IJoinT
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
-    public async Task<(JoinTokenInfo Info, string Token)> CreateAsync(string name, TimeSpan lifetime, CancellationToken cancellationToken)
+    public async Task<(JoinTokenInfo Info, string Token)> CreateAsync(
+        string name,
+        TimeSpan lifetime,
+        CancellationToken cancellationToken
+    )
     {
         var token = JoinToken.Create(Authority.FingerprintOf(member.Directory.Authority!));
         var stored = token.ToStored(name, time.GetUtcNow(), lifetime);
         return (await ChangeAsync(new TokenChange(stored, null), cancellationToken)).Any(info => info.Id == token.Id)
             ? (stored.Info, token.Text)
-            : throw new GrainDbException(Failure.NotApplied(ErrorCode.InvalidRequest, $"a cluster has at most {JoinTokenLimits.MaxTokens} join tokens; revoke one"));
+            : throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.InvalidRequest,
+                    $"a cluster has at most {JoinTokenLimits.MaxTokens} join tokens; revoke one"
+                )
+            );
     }
 
-    public async Task<IReadOnlyList<JoinTokenInfo>> ListAsync(CancellationToken cancellationToken) => await ChangeAsync(new TokenChange(null, null), cancellationToken);
+    public async Task<IReadOnlyList<JoinTokenInfo>> ListAsync(CancellationToken cancellationToken) =>
+        await ChangeAsync(new TokenChange(null, null), cancellationToken);
 
     /// <summary>Looks first, because a removal that had to be repeated finds nothing either.</summary>
     public async Task<bool> RevokeAsync(string id, CancellationToken cancellationToken)
@@ -34,7 +44,11 @@ internal sealed class JoinTokens(GroupMember member, TimeProvider time) : IJoinT
     private async Task<JoinTokenInfo[]> ChangeAsync(TokenChange change, CancellationToken cancellationToken)
     {
         const string Silent = "the leader of the membership group does not answer";
-        return await member.Link.AskAsync(Calls.Tokens, change, Patience, cancellationToken) ?? throw new GrainDbException(
-            change is (null, null) ? Failure.NotApplied(ErrorCode.Unavailable, Silent) : Failure.Unknown(ErrorCode.OutcomeUnknown, Silent));
+        return await member.Link.AskAsync(Calls.Tokens, change, Patience, cancellationToken)
+            ?? throw new GrainDbException(
+                change is (null, null)
+                    ? Failure.NotApplied(ErrorCode.Unavailable, Silent)
+                    : Failure.Unknown(ErrorCode.OutcomeUnknown, Silent)
+            );
     }
 }

@@ -7,8 +7,9 @@ using GrainDb.Silo.Membership.Wire;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// A node's way to the leader of the membership group, which may be the node itself. The node greets the leader without pause: that is its heartbeat, and the
-/// answer tells it at once when the table changes. While it has no leader, it greets all nodes of its region and all addresses of <c>--join</c>.
+/// A node's way to the leader of the membership group, which may be the node itself. The node greets the leader without
+/// pause: that is its heartbeat, and the answer tells it at once when the table changes. While it has no leader, it
+/// greets all nodes of its region and all addresses of <c>--join</c>.
 /// </summary>
 /// <param name="greet">Makes a greeting for an answer at once, with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
@@ -16,20 +17,31 @@ namespace GrainDb.Silo.Membership;
 /// <param name="client">The network.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
-internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> seeds, AddressBook addresses, ClusterClient client, TimeProvider time, ILogger logger)
+internal sealed class LeaderLink(
+    Func<Greeting> greet,
+    IReadOnlyList<string> seeds,
+    AddressBook addresses,
+    ClusterClient client,
+    TimeProvider time,
+    ILogger logger
+)
 {
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan QuietSearch = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ComplaintInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>A leader answers a greeting within half a second. After twice as long a voter need not hold back its campaign.</summary>
+    /// <summary>
+    /// A leader answers a greeting within half a second. After twice as long a voter need not hold back its campaign.
+    /// </summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, string> _problems = new(StringComparer.Ordinal);
     private volatile Found? _leader;
 
-    /// <summary>Gets the table's version after each answer of the leader. The newest silo of the process sets it.</summary>
+    /// <summary>
+    /// Gets the table's version after each answer of the leader. The newest silo of the process sets it.
+    /// </summary>
     public Action<int>? Heard { get; set; }
 
     public bool IsLeaderKnown => _leader is { } leader && time.GetElapsedTime(leader.At) < Fresh;
@@ -65,16 +77,26 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
 
     /// <summary>Asks the leader, and its successor if it is lost meanwhile. The request must bear repeating.</summary>
     /// <returns>Null if no leader has answered in time. The request may have been carried out.</returns>
-    public async Task<TAnswer?> AskAsync<TRequest, TAnswer>(Call<TRequest, TAnswer> call, TRequest request, TimeSpan patience, CancellationToken cancellationToken)
+    public async Task<TAnswer?> AskAsync<TRequest, TAnswer>(
+        Call<TRequest, TAnswer> call,
+        TRequest request,
+        TimeSpan patience,
+        CancellationToken cancellationToken
+    )
         where TAnswer : class
     {
         var budget = new TimeBudget(time, patience);
         do
         {
-            if (_leader is { } leader && (await client.TryAsync(leader.Address, call, request, leader.Lost).WaitAsync(cancellationToken)).Answer is { } answer)
+            if (
+                _leader is { } leader
+                && (
+                    await client.TryAsync(leader.Address, call, request, leader.Lost).WaitAsync(cancellationToken)
+                ).Answer
+                    is { } answer
+            )
                 return answer;
-        }
-        while (await budget.TryPauseAsync(RetryPause, cancellationToken));
+        } while (await budget.TryPauseAsync(RetryPause, cancellationToken));
         return null;
     }
 
@@ -86,7 +108,12 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
         _problems.Clear();
         while (true)
         {
-            foreach (var address in addresses.Near.Select(entry => entry.Address).Concat(seeds).Where(address => !asking.ContainsKey(address)))
+            foreach (
+                var address in addresses
+                    .Near.Select(entry => entry.Address)
+                    .Concat(seeds)
+                    .Where(address => !asking.ContainsKey(address))
+            )
                 asking.Add(address, GreetAsync(address, null, stopping));
             var pause = Task.Delay(SearchInterval, time, stopping);
             while (asking.Count > 0 && await Task.WhenAny([pause, .. asking.Values]) != pause)
@@ -101,7 +128,15 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
             if (untilComplaint.IsOver)
             {
                 untilComplaint = new TimeBudget(time, ComplaintInterval);
-                MembershipLog.NoLeader(logger, string.Join("; ", _problems.OrderBy(problem => problem.Key, StringComparer.Ordinal).Select(problem => $"{problem.Key}: {problem.Value}")));
+                MembershipLog.NoLeader(
+                    logger,
+                    string.Join(
+                        "; ",
+                        _problems
+                            .OrderBy(problem => problem.Key, StringComparer.Ordinal)
+                            .Select(problem => $"{problem.Key}: {problem.Value}")
+                    )
+                );
             }
         }
     }
@@ -114,14 +149,27 @@ internal sealed class LeaderLink(Func<Greeting> greet, IReadOnlyList<string> see
     {
         var greeting = greet();
         if (last is not null)
-            greeting = greeting with { KnownVersion = last.Version, Addresses = last.HasSameAddresses ? null : greeting.Addresses };
+            greeting = greeting with
+            {
+                KnownVersion = last.Version,
+                Addresses = last.HasSameAddresses ? null : greeting.Addresses,
+            };
         var (answer, problem) = await client.TryAsync(address, Calls.Greet, greeting, stopping);
-        _problems[address] = answer is null ? problem
+        _problems[address] =
+            answer is null ? problem
             : addresses.IsFar(answer.Sender.Region) ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
             : $"node {answer.Sender.Node} answers";
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
-        return answer is { Version: { } version } ? new Found(answer.Sender.Node, answer.Sender.Address, version, answer.Addresses is null, time.GetTimestamp()) : null;
+        return answer is { Version: { } version }
+            ? new Found(
+                answer.Sender.Node,
+                answer.Sender.Address,
+                version,
+                answer.Addresses is null,
+                time.GetTimestamp()
+            )
+            : null;
     }
 
     private sealed record Found(string Node, string Address, int Version, bool HasSameAddresses, long At)

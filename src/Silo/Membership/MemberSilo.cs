@@ -13,20 +13,28 @@ namespace GrainDb.Silo.Membership;
 /// <summary>Puts a silo on the cluster's own membership, with mutual TLS on its silo and gateway ports.</summary>
 internal static class MemberSilo
 {
-    /// <summary>No node can have this name. A node with it as its only bootstrap node never creates a database.</summary>
+    /// <summary>
+    /// No node can have this name. A node with it as its only bootstrap node never creates a database.
+    /// </summary>
     private const string Nobody = "(the first node)";
 
-    /// <summary>An older catalog may lack nodes that have joined since, and through which alone the meta range can be reached.</summary>
+    /// <summary>
+    /// An older catalog may lack nodes that have joined since, and through which alone the meta range can be reached.
+    /// </summary>
     private static readonly TimeSpan CurrentFor = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Completes the plan of a node. The founder is the only bootstrap node, and only until it has created the database. If it comes back with an empty disk,
-    /// it joins like any other node. The founder of a further region is not that founder, and has no first key.
+    /// Completes the plan of a node. The founder is the only bootstrap node, and only until it has created the
+    /// database. If it comes back with an empty disk, it joins like any other node. The founder of a further region is
+    /// not that founder, and has no first key.
     /// </summary>
     public static NodePlan Complete(this GroupMember member, NodePlan plan)
     {
         var founder = member.Directory.Origin?.Founder;
-        plan.Node.BootstrapNodes = [founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder];
+        plan.Node.BootstrapNodes =
+        [
+            founder is null || (founder == member.Self.Node && member.Directory.FirstKey is null) ? Nobody : founder,
+        ];
         plan.Node.Region = member.Self.Region ?? plan.Node.Region;
         return plan with
         {
@@ -42,25 +50,38 @@ internal static class MemberSilo
         silo.Services.AddSingleton(services =>
         {
             var view = new Lazy<IClusterMembershipService>(services.GetRequiredService<IClusterMembershipService>);
-            return new GroupMembershipTable(member, services.GetRequiredService<ILocalSiloDetails>(), services.GetRequiredService<SiloLoss>(), () => view.Value, TimeProvider.System);
+            return new GroupMembershipTable(
+                member,
+                services.GetRequiredService<ILocalSiloDetails>(),
+                services.GetRequiredService<SiloLoss>(),
+                () => view.Value,
+                TimeProvider.System
+            );
         });
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<GroupMembershipTable>());
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services =>
+            services.GetRequiredService<GroupMembershipTable>()
+        );
         silo.Services.AddSingleton<IMembershipTable>(services => services.GetRequiredService<GroupMembershipTable>());
-        silo.AddStartupTask((services, _) =>
-        {
-            var meta = services.GetRequiredService<MetaCache>();
-            member.StateOf = node => meta.Current?.FindNode(node)?.State;
-            member.IsStranger = node => member.StateOf(node) is { } state ? state == NodeState.Removed : meta.Age < CurrentFor;
-            return Task.CompletedTask;
-        });
-        silo.Configure<ClusterMembershipOptions>(options => options.UseLivenessGossip = false); // the leader tells every change
+        silo.AddStartupTask(
+            (services, _) =>
+            {
+                var meta = services.GetRequiredService<MetaCache>();
+                member.StateOf = node => meta.Current?.FindNode(node)?.State;
+                member.IsStranger = node =>
+                    member.StateOf(node) is { } state ? state == NodeState.Removed : meta.Age < CurrentFor;
+                return Task.CompletedTask;
+            }
+        );
+        // The leader tells every change.
+        silo.Configure<ClusterMembershipOptions>(options => options.UseLivenessGossip = false);
         silo.UseTls(tls =>
         {
             tls.LocalServerCertificateSelector = (_, _) => member.Certificate.Certificate;
             tls.LocalClientCertificateSelector = (_, _, _, _, _) => member.Certificate.Certificate;
             tls.RemoteCertificateMode = RemoteCertificateMode.RequireCertificate;
             tls.RemoteCertificateValidation = (_, _, errors) => ClusterTrust.Accepts(errors);
-            tls.OnAuthenticateAsServer = (_, options) => member.Trust.Apply((SslServerAuthenticationOptions)options.SslServerAuthenticationOptions);
+            tls.OnAuthenticateAsServer = (_, options) =>
+                member.Trust.Apply((SslServerAuthenticationOptions)options.SslServerAuthenticationOptions);
             tls.OnAuthenticateAsClient = (_, options) =>
             {
                 options.TargetHost = "graindb"; // required, and not compared

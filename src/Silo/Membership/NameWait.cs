@@ -4,7 +4,10 @@ using GrainDb.Silo.Membership.Wire;
 
 namespace GrainDb.Silo.Membership;
 
-/// <summary>Reads the leader's verdicts on a starting node. A process of the same name that was just killed is soon forgotten; one that runs is heard again and again.</summary>
+/// <summary>
+/// Reads the leader's verdicts on a starting node. A process of the same name that was just killed is soon forgotten;
+/// one that runs is heard again and again.
+/// </summary>
 internal sealed class NameWait(TimeProvider time)
 {
     private static readonly TimeSpan Patience = Roll.Recently * 4;

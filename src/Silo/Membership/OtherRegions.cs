@@ -6,8 +6,8 @@ using GrainDb.Silo.Membership.Wire;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// This node's dealings with the nodes of other regions: it exchanges address books with them, asks them about tokens, and opens links to their cluster ports.
-/// Nothing in the node's own group waits for any of this.
+/// This node's dealings with the nodes of other regions: it exchanges address books with them, asks them about tokens,
+/// and opens links to their cluster ports. Nothing in the node's own group waits for any of this.
 /// </summary>
 /// <param name="greet">Makes a greeting with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
@@ -16,10 +16,18 @@ namespace GrainDb.Silo.Membership;
 /// <param name="open">Opens a link.</param>
 /// <param name="time">The clock.</param>
 internal sealed class OtherRegions(
-    Func<Greeting> greet, IReadOnlyList<string> seeds, AddressBook addresses, ClusterClient client, Func<NodeAddress, CancellationToken, Task<Stream>> open, TimeProvider time)
-    : IRegionNetwork
+    Func<Greeting> greet,
+    IReadOnlyList<string> seeds,
+    AddressBook addresses,
+    ClusterClient client,
+    Func<NodeAddress, CancellationToken, Task<Stream>> open,
+    TimeProvider time
+) : IRegionNetwork
 {
-    /// <summary>Between two exchanges with one node while this node's book stays the same. A node whose book changes tells the others at once.</summary>
+    /// <summary>
+    /// Between two exchanges with one node while this node's book stays the same. A node whose book changes tells the
+    /// others at once.
+    /// </summary>
     private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
@@ -36,9 +44,10 @@ internal sealed class OtherRegions(
     /// <summary>Serves a link for the newest silo of this process; null while none listens.</summary>
     public Func<Stream, Task>? Listener => Volatile.Read(ref _listener);
 
-    public Task<Stream> ConnectAsync(string node, CancellationToken cancellationToken) => Array.Find(addresses.Entries, entry => entry.Node == node) is { } known
-        ? open(known, cancellationToken)
-        : Task.FromException<Stream>(new IOException($"the address of node {node} is unknown"));
+    public Task<Stream> ConnectAsync(string node, CancellationToken cancellationToken) =>
+        Array.Find(addresses.Entries, entry => entry.Node == node) is { } known
+            ? open(known, cancellationToken)
+            : Task.FromException<Stream>(new IOException($"the address of node {node} is unknown"));
 
     public IDisposable Listen(Func<Stream, Task> serve)
     {
@@ -51,28 +60,52 @@ internal sealed class OtherRegions(
     /// <param name="ending">The process ends.</param>
     public void Tick(Func<string, bool> isStranger, CancellationToken ending)
     {
-        NodeAddress[] far = [.. addresses.Entries.Where(entry => addresses.IsFar(entry.Region) && !isStranger(entry.Node))];
+        NodeAddress[] far =
+        [
+            .. addresses.Entries.Where(entry => addresses.IsFar(entry.Region) && !isStranger(entry.Node)),
+        ];
         if (!far.SequenceEqual(_far))
-            (_far, _nodes) = (far, far.ToFrozenDictionary(entry => entry.Node, entry => entry.Region!, StringComparer.Ordinal));
+            (_far, _nodes) = (
+                far,
+                far.ToFrozenDictionary(entry => entry.Node, entry => entry.Region!, StringComparer.Ordinal)
+            );
         if (far.Length == 0)
             return;
-        _exchanges = far.Select(entry => entry.Address).Union(seeds, StringComparer.Ordinal).ToDictionary(
-            address => address,
-            address => _exchanges.TryGetValue(address, out var last) && !IsDue(last.Digest, last.Began) ? last : (ExchangeAsync(address, ending), time.GetTimestamp()),
-            StringComparer.Ordinal);
+        _exchanges = far.Select(entry => entry.Address)
+            .Union(seeds, StringComparer.Ordinal)
+            .ToDictionary(
+                address => address,
+                address =>
+                    _exchanges.TryGetValue(address, out var last) && !IsDue(last.Digest, last.Began)
+                        ? last
+                        : (ExchangeAsync(address, ending), time.GetTimestamp()),
+                StringComparer.Ordinal
+            );
     }
 
-    /// <summary>Shows a token that this node's group does not know to one node of each other region. The group that has made it answers with a certificate.</summary>
+    /// <summary>
+    /// Shows a token that this node's group does not know to one node of each other region. The group that has made it
+    /// answers with a certificate.
+    /// </summary>
     public async Task<CertificateAnswer> AdmitAsync(CertificateOrder order)
     {
         var verdict = Verdict.BadToken;
-        var asked = _far.Shuffle().DistinctBy(entry => entry.Region, StringComparer.Ordinal)
-            .Select(async entry => (entry.Region, (await client.TryAsync(entry.Address, Calls.Admit, order, CancellationToken.None)).Answer));
+        var asked = _far.Shuffle()
+            .DistinctBy(entry => entry.Region, StringComparer.Ordinal)
+            .Select(async entry =>
+                (
+                    entry.Region,
+                    (await client.TryAsync(entry.Address, Calls.Admit, order, CancellationToken.None)).Answer
+                )
+            );
         await foreach (var done in Task.WhenEach(asked))
         {
             var (region, answer) = await done;
             if (answer is null)
-                verdict = new Verdict(VerdictKind.Wait, $"its region does not know the token, and region {region} does not answer");
+                verdict = new Verdict(
+                    VerdictKind.Wait,
+                    $"its region does not know the token, and region {region} does not answer"
+                );
             else if (answer.Verdict != Verdict.BadToken)
                 return answer;
         }
@@ -80,12 +113,14 @@ internal sealed class OtherRegions(
         return new CertificateAnswer(verdict);
     }
 
-    private bool IsDue(Task<long?> exchange, long began) => exchange switch
-    {
-        { IsCompleted: false } => false,
-        { IsCompletedSuccessfully: true, Result: { } digest } => digest != addresses.Digest || time.GetElapsedTime(began) > QuietInterval,
-        _ => time.GetElapsedTime(began) > RetryPause,
-    };
+    private bool IsDue(Task<long?> exchange, long began) =>
+        exchange switch
+        {
+            { IsCompleted: false } => false,
+            { IsCompletedSuccessfully: true, Result: { } digest } => digest != addresses.Digest
+                || time.GetElapsedTime(began) > QuietInterval,
+            _ => time.GetElapsedTime(began) > RetryPause,
+        };
 
     /// <summary>Compares digests first, so equal books are not sent.</summary>
     /// <returns>The digest of the book that the other node has got; null if it did not answer.</returns>

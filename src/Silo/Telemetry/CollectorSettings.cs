@@ -4,8 +4,9 @@ using OpenTelemetry.Exporter;
 namespace GrainDb.Silo.Telemetry;
 
 /// <summary>
-/// Reads the standard variables of OpenTelemetry, which say where and how to export metrics and traces. The SDK applies those for both signals from the
-/// host's configuration. This class applies those for one signal, like <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>.
+/// Reads the standard variables of OpenTelemetry, which say where and how to export metrics and traces. The SDK applies
+/// those for both signals from the host's configuration. This class applies those for one signal, like
+/// <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>.
 /// </summary>
 internal sealed class CollectorSettings
 {
@@ -25,21 +26,35 @@ internal sealed class CollectorSettings
     public IReadOnlyDictionary<string, string?> Variables { get; }
 
     /// <summary>A message about an endpoint that is ignored because it is not a URL; null when there is none.</summary>
-    public string? Problem => Variables.Keys.Where(name => IsEndpoint(name) && UrlOf(name[Exporter.Length..]) is null).Order(StringComparer.Ordinal).FirstOrDefault() is { } name
-        ? $"{name} {Variables[name]}: ignored, must be an http:// or https:// URL"
-        : null;
+    public string? Problem =>
+        Variables
+            .Keys.Where(name => IsEndpoint(name) && UrlOf(name[Exporter.Length..]) is null)
+            .Order(StringComparer.Ordinal)
+            .FirstOrDefault()
+            is { } name
+            ? $"{name} {Variables[name]}: ignored, must be an http:// or https:// URL"
+            : null;
 
     /// <param name="configuration">The configuration with the environment.</param>
-    /// <param name="collector">The setting <c>OtlpEndpoint</c>, which replaces all endpoints among the variables; null when it is not set.</param>
+    /// <param name="collector">
+    /// The setting <c>OtlpEndpoint</c>, which replaces all endpoints among the variables; null when it is not set.
+    /// </param>
     public static CollectorSettings Read(IConfiguration configuration, Uri? collector)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var variables = configuration.AsEnumerable()
-            .Where(variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(variable.Value)) // an empty variable counts as unset
+        var variables = configuration
+            .AsEnumerable()
+            .Where(variable =>
+                variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(variable.Value)
+            ) // an empty variable counts as unset
             .ToDictionary(StringComparer.Ordinal);
 
         // Disable only the export to a collector. Without the SDK there would be no /metrics either.
-        var isDisabled = variables.Remove(Disabled, out var disabled) && bool.TryParse(disabled, out var value) && value && collector is null;
+        var isDisabled =
+            variables.Remove(Disabled, out var disabled)
+            && bool.TryParse(disabled, out var value)
+            && value
+            && collector is null;
         if (collector is not null)
         {
             foreach (var name in variables.Keys.Where(IsEndpoint).ToList())
@@ -50,8 +65,11 @@ internal sealed class CollectorSettings
         return new CollectorSettings(variables, isDisabled);
     }
 
-    /// <summary>Whether to export a signal, <c>METRICS</c> or <c>TRACES</c>. Without a configured endpoint nothing is exported.</summary>
-    public bool HasCollector(string signal) => !_isDisabled && (UrlOf($"{signal}_{Endpoint}") ?? UrlOf(Endpoint)) is not null;
+    /// <summary>
+    /// Whether to export a signal, <c>METRICS</c> or <c>TRACES</c>. Without a configured endpoint nothing is exported.
+    /// </summary>
+    public bool HasCollector(string signal) =>
+        !_isDisabled && (UrlOf($"{signal}_{Endpoint}") ?? UrlOf(Endpoint)) is not null;
 
     public void Apply(OtlpExporterOptions exporter, string signal)
     {
@@ -61,13 +79,22 @@ internal sealed class CollectorSettings
             exporter.Headers = headers;
         if (Find($"{signal}_PROTOCOL") is { } protocol)
             exporter.Protocol = protocol == "http/protobuf" ? OtlpExportProtocol.HttpProtobuf : OtlpExportProtocol.Grpc;
-        if (int.TryParse(Find($"{signal}_TIMEOUT"), NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
+        if (
+            int.TryParse(
+                Find($"{signal}_TIMEOUT"),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var milliseconds
+            )
+        )
             exporter.TimeoutMilliseconds = milliseconds;
     }
 
-    private static bool IsEndpoint(string name) => name.StartsWith(Exporter, StringComparison.Ordinal) && name.EndsWith(Endpoint, StringComparison.Ordinal);
+    private static bool IsEndpoint(string name) =>
+        name.StartsWith(Exporter, StringComparison.Ordinal) && name.EndsWith(Endpoint, StringComparison.Ordinal);
 
-    private Uri? UrlOf(string name) => Uri.TryCreate(Find(name), UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
+    private Uri? UrlOf(string name) =>
+        Uri.TryCreate(Find(name), UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 
     private string? Find(string name) => Variables.GetValueOrDefault(Exporter + name);
 }

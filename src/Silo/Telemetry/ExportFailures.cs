@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace GrainDb.Silo.Telemetry;
 
-/// <summary>Logs why metrics and traces do not reach the collector. The SDK reports this only to its event source.</summary>
+/// <summary>
+/// Logs why metrics and traces do not reach the collector. The SDK reports this only to its event source.
+/// </summary>
 internal sealed partial class ExportFailures : EventListener
 {
     /// <summary>Pause between two messages.</summary>
@@ -39,7 +41,11 @@ internal sealed partial class ExportFailures : EventListener
             _loggedAt = _time.GetTimestamp();
         }
 
-        var reason = string.Format(CultureInfo.InvariantCulture, eventData.Message ?? eventData.EventName ?? "", [.. eventData.Payload ?? []]);
+        var reason = string.Format(
+            CultureInfo.InvariantCulture,
+            eventData.Message ?? eventData.EventName ?? "",
+            [.. eventData.Payload ?? []]
+        );
         NotExported(_logger, reason.Split('\n')[0].Trim()); // the rest is a stack trace
     }
 

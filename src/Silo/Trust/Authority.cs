@@ -4,7 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace GrainDb.Silo.Trust;
 
-/// <summary>The certificate authority of a cluster (ECDSA P-256). Whoever has a certificate from it is a node of that cluster.</summary>
+/// <summary>
+/// The certificate authority of a cluster (ECDSA P-256). Whoever has a certificate from it is a node of that cluster.
+/// </summary>
 /// <param name="Certificate">Its certificate, as PEM.</param>
 /// <param name="Key">Its private key, as PEM.</param>
 internal sealed record Authority(string Certificate, string Key)
@@ -15,7 +17,9 @@ internal sealed record Authority(string Certificate, string Key)
     private const int Years = 30;
     private const int SerialBytes = 16;
 
-    /// <summary>All certificates begin here. So a node whose clock is ahead signs none that the others refuse as not valid yet.</summary>
+    /// <summary>
+    /// All certificates begin here. So a node whose clock is ahead signs none that the others refuse as not valid yet.
+    /// </summary>
     private static readonly DateTimeOffset Beginning = DateTimeOffset.UnixEpoch.AddDays(1);
 
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
@@ -24,8 +28,19 @@ internal sealed record Authority(string Certificate, string Key)
     public static Authority Create(DateTimeOffset now)
     {
         using var key = NewKey();
-        var request = new CertificateRequest($"CN=GrainDb cluster {RandomNumberGenerator.GetHexString(8, lowercase: true)}", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
+        var request = new CertificateRequest(
+            $"CN=GrainDb cluster {RandomNumberGenerator.GetHexString(8, lowercase: true)}",
+            key,
+            HashAlgorithmName.SHA256
+        );
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(
+                certificateAuthority: true,
+                hasPathLengthConstraint: true,
+                0,
+                critical: true
+            )
+        );
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         using var certificate = request.CreateSelfSigned(Beginning, now.AddYears(Years));
@@ -42,9 +57,13 @@ internal sealed record Authority(string Certificate, string Key)
         return Convert.ToHexStringLower(parsed.GetCertHash(HashAlgorithmName.SHA256));
     }
 
-    /// <summary>Returns a certificate for a node, as PEM. It serves connections between nodes, in both directions, and HTTPS.</summary>
+    /// <summary>
+    /// Returns a certificate for a node, as PEM. It serves connections between nodes, in both directions, and HTTPS.
+    /// </summary>
     /// <param name="node">The node's name.</param>
-    /// <param name="publicKey">The node's public key (SubjectPublicKeyInfo). The private key never leaves the node.</param>
+    /// <param name="publicKey">
+    /// The node's public key (SubjectPublicKeyInfo). The private key never leaves the node.
+    /// </param>
     /// <param name="hosts">Names and addresses under which clients reach the node.</param>
     /// <param name="now">The time.</param>
     public string Issue(string node, byte[] publicKey, IEnumerable<string> hosts, DateTimeOffset now)
@@ -52,14 +71,33 @@ internal sealed record Authority(string Certificate, string Key)
         using var issuer = X509Certificate2.CreateFromPem(Certificate, Key);
         var subject = new X500DistinguishedNameBuilder();
         subject.AddCommonName(node);
-        var request = new CertificateRequest(subject.Build(), PublicKey.CreateFromSubjectPublicKeyInfo(publicKey, out _), HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            subject.Build(),
+            PublicKey.CreateFromSubjectPublicKeyInfo(publicKey, out _),
+            HashAlgorithmName.SHA256
+        );
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true)
+        );
+        request.CertificateExtensions.Add(
+            new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false)
+        );
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+                issuer,
+                includeKeyIdentifier: true,
+                includeIssuerAndSerial: false
+            )
+        );
         request.CertificateExtensions.Add(AlternativeNames(hosts));
         var end = new DateTimeOffset(issuer.NotAfter);
-        using var certificate = request.Create(issuer, Beginning, now + NodeLifetime < end ? now + NodeLifetime : end, RandomNumberGenerator.GetBytes(SerialBytes));
+        using var certificate = request.Create(
+            issuer,
+            Beginning,
+            now + NodeLifetime < end ? now + NodeLifetime : end,
+            RandomNumberGenerator.GetBytes(SerialBytes)
+        );
         return certificate.ExportCertificatePem();
     }
 

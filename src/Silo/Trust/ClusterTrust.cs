@@ -5,28 +5,38 @@ using System.Security.Cryptography.X509Certificates;
 namespace GrainDb.Silo.Trust;
 
 /// <summary>
-/// How connections between nodes are checked: the other side needs a valid certificate of the cluster's authority, and no other authority counts. Host names
-/// are not compared, because nodes change their addresses. Nothing is downloaded.
+/// How connections between nodes are checked: the other side needs a valid certificate of the cluster's authority, and
+/// no other authority counts. Host names are not compared, because nodes change their addresses. Nothing is downloaded.
 /// </summary>
 /// <param name="authority">The authority's certificate, as PEM.</param>
 internal sealed class ClusterTrust(string authority)
 {
     private readonly X509Certificate2 _authority = X509Certificate2.CreateFromPem(authority);
 
-    public static bool Accepts(SslPolicyErrors errors) => (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
+    public static bool Accepts(SslPolicyErrors errors) =>
+        (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
 
     public void Apply(SslClientAuthenticationOptions options) =>
-        (options.CertificateChainPolicy, options.EnabledSslProtocols, options.AllowTlsResume) = (NewPolicy(), SslProtocols.None, false);
+        (options.CertificateChainPolicy, options.EnabledSslProtocols, options.AllowTlsResume) = (
+            NewPolicy(),
+            SslProtocols.None,
+            false
+        );
 
     /// <remarks>No session is resumed, so each connection shows a certificate that is valid now.</remarks>
     public void Apply(SslServerAuthenticationOptions options) =>
-        (options.CertificateChainPolicy, options.EnabledSslProtocols, options.AllowTlsResume) = (NewPolicy(), SslProtocols.None, false);
+        (options.CertificateChainPolicy, options.EnabledSslProtocols, options.AllowTlsResume) = (
+            NewPolicy(),
+            SslProtocols.None,
+            false
+        );
 
-    private X509ChainPolicy NewPolicy() => new()
-    {
-        TrustMode = X509ChainTrustMode.CustomRootTrust,
-        CustomTrustStore = { _authority },
-        RevocationMode = X509RevocationMode.NoCheck,
-        DisableCertificateDownloads = true,
-    };
+    private X509ChainPolicy NewPolicy() =>
+        new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            CustomTrustStore = { _authority },
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
 }

@@ -4,7 +4,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace GrainDb.Silo.Trust;
 
-/// <summary>A node's certificate with its private key. A replaced one is left to the garbage collector, because handshakes may still use it.</summary>
+/// <summary>
+/// A node's certificate with its private key. A replaced one is left to the garbage collector, because handshakes may
+/// still use it.
+/// </summary>
 internal sealed class NodeCertificate
 {
     /// <exception cref="CryptographicException">The text is no certificate with its key.</exception>
@@ -25,9 +28,11 @@ internal sealed class NodeCertificate
 
     public DateTimeOffset End => new(Certificate.NotAfter);
 
-    public static NodeCertificate Of(string certificate, ECDsa key) => new($"{certificate}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+    public static NodeCertificate Of(string certificate, ECDsa key) =>
+        new($"{certificate}\n{key.ExportPkcs8PrivateKeyPem()}\n");
 
-    public static string NodeOf(X509Certificate2 certificate) => certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+    public static string NodeOf(X509Certificate2 certificate) =>
+        certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
     /// <summary>Reads a certificate with its chain, and its key, from PEM.</summary>
     public static SslStreamCertificateContext ToContext(string certificates, string key)
@@ -40,10 +45,14 @@ internal sealed class NodeCertificate
         return SslStreamCertificateContext.Create(certificate, chain, offline: true);
     }
 
-    /// <summary>Whether the node should get a new one: a month of this one is over, or it has other host names. So a node can be down for eleven months.</summary>
+    /// <summary>
+    /// Whether the node should get a new one: a month of this one is over, or it has other host names. So a node can be
+    /// down for eleven months.
+    /// </summary>
     public bool IsDue(IReadOnlyList<string> hosts, DateTimeOffset now)
     {
         var wanted = Authority.AlternativeNames(hosts);
-        return End - now < Authority.NodeLifetime - TimeSpan.FromDays(30) || Certificate.Extensions[wanted.Oid!.Value!]?.RawData.AsSpan().SequenceEqual(wanted.RawData) != true;
+        return End - now < Authority.NodeLifetime - TimeSpan.FromDays(30)
+            || Certificate.Extensions[wanted.Oid!.Value!]?.RawData.AsSpan().SequenceEqual(wanted.RawData) != true;
     }
 }

@@ -23,29 +23,38 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
 
     private FakeAccess Keys => (FakeAccess)_server.Services.GetRequiredService<IApiKeyStore>();
 
-    public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(
-        new ApiOptions { RequiresKeys = true, HasOpenProbes = true },
-        builder => builder.Services.AddSingleton<TimeProvider>(_time).AddSingleton<NodeReadiness>(),
-        application =>
-        {
-            _application = application;
-            application.MapHealth();
-            application.MapGet("/forgotten", () => "open");
-        });
+    public async ValueTask InitializeAsync() =>
+        _server = await ApiServer.StartAsync(
+            new ApiOptions { RequiresKeys = true, HasOpenProbes = true },
+            builder => builder.Services.AddSingleton<TimeProvider>(_time).AddSingleton<NodeReadiness>(),
+            application =>
+            {
+                _application = application;
+                application.MapHealth();
+                application.MapGet("/forgotten", () => "open");
+            }
+        );
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public async Task A_route_without_a_role_prevents_the_start_and_admits_no_key()
     {
-        Assert.EndsWith("with Needs: HTTP: GET /forgotten", Assert.Throws<InvalidOperationException>(_application.RequirePermissions).Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "with Needs: HTTP: GET /forgotten",
+            Assert.Throws<InvalidOperationException>(_application.RequirePermissions).Message,
+            StringComparison.Ordinal
+        );
         await Problems.AssertIsAsync(await GetAsync("/forgotten", await AddAsync(key => key)), ErrorCode.Forbidden);
     }
 
     [Fact]
     public async Task A_key_gets_its_requests_per_second_and_saves_up_no_more()
     {
-        var (limited, other) = (await AddAsync(key => key with { RequestsPerSecond = 4 }), await AddAsync(key => key with { RequestsPerSecond = 4 }));
+        var (limited, other) = (
+            await AddAsync(key => key with { RequestsPerSecond = 4 }),
+            await AddAsync(key => key with { RequestsPerSecond = 4 })
+        );
         foreach (var (pause, admitted) in new[] { (0, 4), (0.5, 2), (10, 4) })
         {
             _time.Advance(TimeSpan.FromSeconds(pause));
@@ -67,9 +76,16 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         var secret = await AddAsync(key => key);
         _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", secret);
 
-        (await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new StringContent("1"))).EnsureSuccessStatusCode();
+        (
+            await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
+                request.Content = new StringContent("1")
+            )
+        ).EnsureSuccessStatusCode();
 
-        Assert.Equal(recordsWriters ? Convert.ToUInt64(ApiKeySecret.IdOf(secret), 16) : 0, _server.Store.LastWrite!.Writer);
+        Assert.Equal(
+            recordsWriters ? Convert.ToUInt64(ApiKeySecret.IdOf(secret), 16) : 0,
+            _server.Store.LastWrite!.Writer
+        );
     }
 
     [Fact]
@@ -81,7 +97,9 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
 
         _time.Advance(TimeSpan.FromSeconds(3));
 
-        await Assert.ThrowsAnyAsync<IOException>(() => feed.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token));
+        await Assert.ThrowsAnyAsync<IOException>(() =>
+            feed.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token)
+        );
         await Problems.AssertIsAsync(await GetAsync(Path, secret), ErrorCode.Unauthenticated);
     }
 
@@ -94,7 +112,11 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         Keys.Outage = Failure.NotApplied(ErrorCode.Unavailable, "node7 is down");
 
         Assert.Equal(HttpStatusCode.OK, (await GetAsync(Path, known)).StatusCode);
-        Assert.DoesNotContain("node7", (await Problems.AssertIsAsync(await GetAsync(Path, unknown), ErrorCode.Unavailable)).ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "node7",
+            (await Problems.AssertIsAsync(await GetAsync(Path, unknown), ErrorCode.Unavailable)).ToString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -125,16 +147,29 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         Keys.Age = TimeSpan.FromMinutes(6);
         _time.Advance(TimeSpan.FromSeconds(1));
 
-        await Assert.ThrowsAnyAsync<IOException>(() => feed.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token));
+        await Assert.ThrowsAnyAsync<IOException>(() =>
+            feed.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token)
+        );
     }
 
     [Fact]
     public async Task Open_probes_give_the_reason_only_to_a_key_and_open_nothing_else()
     {
         Assert.Equal(HttpStatusCode.OK, (await GetAsync("/health/live", null)).StatusCode);
-        var (without, with) = (await GetAsync("/health/startup", null), await GetAsync("/health/startup", await AddAsync(key => key)));
-        Assert.DoesNotContain("starting", (await Problems.AssertIsAsync(without, ErrorCode.Unavailable)).ToString(), StringComparison.Ordinal);
-        Assert.Contains("starting", (await Problems.AssertIsAsync(with, ErrorCode.Unavailable)).ToString(), StringComparison.Ordinal);
+        var (without, with) = (
+            await GetAsync("/health/startup", null),
+            await GetAsync("/health/startup", await AddAsync(key => key))
+        );
+        Assert.DoesNotContain(
+            "starting",
+            (await Problems.AssertIsAsync(without, ErrorCode.Unavailable)).ToString(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "starting",
+            (await Problems.AssertIsAsync(with, ErrorCode.Unavailable)).ToString(),
+            StringComparison.Ordinal
+        );
         await Problems.AssertIsAsync(await GetAsync("/openapi/v1.json", null), ErrorCode.Unauthenticated);
     }
 
@@ -146,5 +181,7 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
     }
 
     private Task<HttpResponseMessage> GetAsync(string path, string? secret) =>
-        _server.SendAsync(HttpMethod.Get, path, request => request.Headers.Authorization = secret is null ? null : new("Bearer", secret));
+        _server.SendAsync(HttpMethod.Get, path, request =>
+            request.Headers.Authorization = secret is null ? null : new("Bearer", secret)
+        );
 }

@@ -22,7 +22,10 @@ public sealed class AdminKeyFileTests : IDisposable
     {
         await Of("node1").EnsureFirstAsync(KeyPath, Token);
 
-        Assert.Equal("the oldest admin key is 'admin.key of node1'", await Of("node2").EnsureFirstAsync(KeyPath + "2", Token));
+        Assert.Equal(
+            "the oldest admin key is 'admin.key of node1'",
+            await Of("node2").EnsureFirstAsync(KeyPath + "2", Token)
+        );
         await AssertOneFileAsync(keys: 1);
     }
 
@@ -55,7 +58,13 @@ public sealed class AdminKeyFileTests : IDisposable
     [Fact]
     public async Task No_key_is_stored_before_the_name_of_its_file_is_durable()
     {
-        var file = new AdminKeyFile(_keys, _keys, "node1", directory => throw new IOException($"no sync of {Directory.GetFiles(directory).Single()}"), TimeProvider.System);
+        var file = new AdminKeyFile(
+            _keys,
+            _keys,
+            "node1",
+            directory => throw new IOException($"no sync of {Directory.GetFiles(directory).Single()}"),
+            TimeProvider.System
+        );
 
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => file.EnsureFirstAsync(KeyPath, Token));
 

@@ -7,15 +7,18 @@ public sealed class AdminRoutesTests : IAsyncLifetime
 {
     private ApiServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(new ApiOptions
-    {
-        EffectiveConfiguration = new Dictionary<string, string>
-        {
-            ["GrainDb:Node"] = "node1",
-            ["GrainDb:Security:ApiKey"] = "abc",
-            ["GrainDb:Membership"] = "postgres:Host=db;Password=abc",
-        },
-    });
+    public async ValueTask InitializeAsync() =>
+        _server = await ApiServer.StartAsync(
+            new ApiOptions
+            {
+                EffectiveConfiguration = new Dictionary<string, string>
+                {
+                    ["GrainDb:Node"] = "node1",
+                    ["GrainDb:Security:ApiKey"] = "abc",
+                    ["GrainDb:Membership"] = "postgres:Host=db;Password=abc",
+                },
+            }
+        );
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
@@ -32,7 +35,11 @@ public sealed class AdminRoutesTests : IAsyncLifetime
         var response = await _server.SendAsync(HttpMethod.Post, "/v1/admin/checkpoint");
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
         var result = await ApiServer.ReadJsonAsync(response);
-        Assert.Equal("""{"checkpointed":2,"idle":1,"failed":[{"range":17,"code":"corruption","detail":"segment-1 is damaged at offset 7."}]}""", result.GetRawText());
+        Assert.Equal(
+            """{"checkpointed":2,"idle":1,"failed":[{"range":17"""
+                + ""","code":"corruption","detail":"segment-1 is damaged at offset 7."}]}""",
+            result.GetRawText()
+        );
     }
 
     [Fact]

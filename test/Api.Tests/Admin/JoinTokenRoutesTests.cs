@@ -21,7 +21,9 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _tokens = new FakeJoinTokens(_time);
-        _server = await ApiServer.StartAsync(new ApiOptions { RequiresKeys = true }, builder => builder.Services.AddSingleton<TimeProvider>(_time).AddSingleton<IJoinTokens>(_tokens));
+        _server = await ApiServer.StartAsync(new ApiOptions { RequiresKeys = true }, builder =>
+            builder.Services.AddSingleton<TimeProvider>(_time).AddSingleton<IJoinTokens>(_tokens)
+        );
         await SignInAsync(Role.Admin);
     }
 
@@ -38,8 +40,14 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
 
         var listed = (await _server.GetJsonAsync(Path)).GetProperty("tokens");
 
-        Assert.Equal(["rack2", "rack3"], listed.EnumerateArray().Select(token => token.GetProperty("name").GetString()));
-        Assert.Equal(["id", "name", "createdAt", "expiresAt"], listed[0].EnumerateObject().Select(member => member.Name));
+        Assert.Equal(
+            ["rack2", "rack3"],
+            listed.EnumerateArray().Select(token => token.GetProperty("name").GetString())
+        );
+        Assert.Equal(
+            ["id", "name", "createdAt", "expiresAt"],
+            listed[0].EnumerateObject().Select(member => member.Name)
+        );
     }
 
     [Theory]
@@ -77,21 +85,33 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
         _tokens.Outage = Failure.NotApplied(ErrorCode.Unavailable, "The members have no majority.");
         await Problems.AssertIsAsync(await CreateAsync("""{"name":"rack3"}"""), ErrorCode.Unavailable);
 
-        Assert.Equal(HttpStatusCode.NoContent, (await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001")).StatusCode);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001"), ErrorCode.JoinTokenNotFound);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001")).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001"),
+            ErrorCode.JoinTokenNotFound
+        );
 
         Assert.Equal(
             [
-                $"createJoinToken {Path} 201 000000000001 (rack2) until 2030-01-02T00:00:00.000Z", $"createJoinToken {Path} 503 (rack3)",
-                $"revokeJoinToken {Path}/000000000001 204 ", $"revokeJoinToken {Path}/000000000001 404 ",
+                $"createJoinToken {Path} 201 000000000001 (rack2) until 2030-01-02T00:00:00.000Z",
+                $"createJoinToken {Path} 503 (rack3)",
+                $"revokeJoinToken {Path}/000000000001 204 ",
+                $"revokeJoinToken {Path}/000000000001 404 ",
             ],
-            await AuditLinesAsync());
+            await AuditLinesAsync()
+        );
     }
 
     [Fact]
     public async Task A_secret_in_place_of_the_id_goes_no_further()
     {
-        var problem = await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, $"{Path}/{FakeJoinTokens.Secret}"), ErrorCode.JoinTokenNotFound);
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, $"{Path}/{FakeJoinTokens.Secret}"),
+            ErrorCode.JoinTokenNotFound
+        );
 
         Assert.DoesNotContain("gdbjoin_", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Empty(_tokens.Revocations);
@@ -105,7 +125,10 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
 
         await Problems.AssertIsAsync(await CreateAsync("""{"name":"n"}"""), ErrorCode.Forbidden);
         await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, Path), ErrorCode.Forbidden);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001"), ErrorCode.Forbidden);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, $"{Path}/000000000001"),
+            ErrorCode.Forbidden
+        );
     }
 
     private Task<HttpResponseMessage> CreateAsync(string body) => _server.SendJsonAsync(HttpMethod.Post, Path, body);
@@ -113,7 +136,9 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
     private async Task SignInAsync(Role role)
     {
         var (key, secret) = ApiKeySecret.Create("test", role, _time);
-        await _server.Services.GetRequiredService<IApiKeyStore>().TryAddAsync(key, _ => false, TestContext.Current.CancellationToken);
+        await _server
+            .Services.GetRequiredService<IApiKeyStore>()
+            .TryAddAsync(key, _ => false, TestContext.Current.CancellationToken);
         _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", secret);
     }
 

@@ -21,11 +21,24 @@ public sealed class BackupRoutesTests : IAsyncLifetime
     public async Task Requests_begin_jobs_that_can_be_followed()
     {
         using var backup = await _server.SendJsonAsync(HttpMethod.Post, "/v1/admin/backups", "{}");
-        using var restore = await _server.SendJsonAsync(HttpMethod.Post, "/v1/admin/restore", """{"from":"monday","at":"1970-01-01T00:00:01Z","keyspace":"a","as":"b"}""");
+        using var restore = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/admin/restore",
+            """{"from":"monday","at":"1970-01-01T00:00:01Z","keyspace":"a","as":"b"}"""
+        );
 
         Assert.Equal((HttpStatusCode.Accepted, HttpStatusCode.Accepted), (backup.StatusCode, restore.StatusCode));
-        Assert.Equal([new BackupRequest(null, History: true), new RestoreRequest("monday", Timestamp.FromParts(1000, ushort.MaxValue), "a", "b")], Requests);
-        Assert.Equal("running", (await _server.GetJsonAsync(backup.Headers.Location!.OriginalString)).GetProperty("state").GetString());
+        Assert.Equal(
+            [
+                new BackupRequest(null, History: true),
+                new RestoreRequest("monday", Timestamp.FromParts(1000, ushort.MaxValue), "a", "b"),
+            ],
+            Requests
+        );
+        Assert.Equal(
+            "running",
+            (await _server.GetJsonAsync(backup.Headers.Location!.OriginalString)).GetProperty("state").GetString()
+        );
     }
 
     [Theory]

@@ -20,7 +20,11 @@ internal sealed class EventReader : IAsyncDisposable
 
     public HttpResponseMessage Response { get; }
 
-    public static async Task<EventReader> OpenAsync(ApiServer server, string path, Action<HttpRequestMessage>? with = null)
+    public static async Task<EventReader> OpenAsync(
+        ApiServer server,
+        string path,
+        Action<HttpRequestMessage>? with = null
+    )
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, path);
         with?.Invoke(request);

@@ -47,22 +47,28 @@ public sealed class WatchRoutesTests : IAsyncLifetime
             FakeFeed.Put(1, "a/1", "two\nlines", previous: new Timestamp(42), transaction: transaction),
             FakeFeed.Put(2, "j", "{\"a\":\n1}", "application/json"),
             FakeFeed.Put(3, "\xff\x00", "\xfe", "application/octet-stream"),
-            FakeFeed.Delete(4, "a/1", FakeFeed.PositionOf(1).Timestamp));
+            FakeFeed.Delete(4, "a/1", FakeFeed.PositionOf(1).Timestamp)
+        );
 
         var text = await stream.NextAsync();
         Assert.Equal(("put", FeedCursor.Format(Hash, FakeFeed.PositionOf(1))), (text.Event, text.Id));
         var version = FakeFeed.PositionOf(1).Timestamp;
         Assert.Equal(
             $$"""{"keyspace":"default","key":"a/1","version":"{{version}}","prev":"000000000000002a","txnId":"{{transaction}}","contentType":"text/plain","value":"two\nlines"}""",
-            text.Data.GetRawText());
+            text.Data.GetRawText()
+        );
         Assert.Equal(1, (await stream.NextAsync()).Data.GetProperty("json").GetProperty("a").GetInt32());
         var binary = (await stream.NextAsync()).Data;
-        Assert.Equal(("_wA", "_g"), (binary.GetProperty("key64").GetString(), binary.GetProperty("value64").GetString()));
+        Assert.Equal(
+            ("_wA", "_g"),
+            (binary.GetProperty("key64").GetString(), binary.GetProperty("value64").GetString())
+        );
         var deleted = await stream.NextAsync();
         Assert.Equal("delete", deleted.Event);
         Assert.Equal(
             $$"""{"keyspace":"default","key":"a/1","version":"{{FakeFeed.PositionOf(4).Timestamp}}","prev":"{{FakeFeed.PositionOf(1).Timestamp}}"}""",
-            deleted.Data.GetRawText());
+            deleted.Data.GetRawText()
+        );
     }
 
     [Fact]
@@ -70,7 +76,10 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     {
         var last = new FeedPosition(new Timestamp(FakeFeed.Now.Timestamp.Value + 9), Delivered: 3, Incarnation: 7);
         await using var stream = await EventReader.OpenAsync(
-            _server, "/v1/watch/default?from=2026-01-01T00:00:00Z", request => request.Headers.Add("Last-Event-ID", FeedCursor.Format(Hash, last)));
+            _server,
+            "/v1/watch/default?from=2026-01-01T00:00:00Z",
+            request => request.Headers.Add("Last-Event-ID", FeedCursor.Format(Hash, last))
+        );
 
         Assert.Equal(last, _server.Feed.LastQuery!.From);
     }
@@ -81,8 +90,16 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         Assert.Equal(new FeedPosition(new Timestamp(0xabc), 0, 0), await FromAsync("0000000000000abc"));
         Assert.Equal(new FeedPosition(Timestamp.Zero, 0, 0), await FromAsync("0000000000000000"));
         Assert.Equal(
-            new FeedPosition(Timestamp.FromParts(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds(), ushort.MaxValue), 0, 0),
-            await FromAsync("2026-01-01T00:00:00Z"));
+            new FeedPosition(
+                Timestamp.FromParts(
+                    new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds(),
+                    ushort.MaxValue
+                ),
+                0,
+                0
+            ),
+            await FromAsync("2026-01-01T00:00:00Z")
+        );
         Assert.Equal(FakeFeed.PositionOf(5), await FromAsync(FeedCursor.Format(Hash, FakeFeed.PositionOf(5))));
 
         async Task<FeedPosition?> FromAsync(string from)
@@ -112,10 +129,14 @@ public sealed class WatchRoutesTests : IAsyncLifetime
 
         var page = await _server.GetJsonAsync($"/v1/watch/default?wait=30s&from={FakeFeed.Now.Timestamp}");
 
-        Assert.Equal(["put", "delete"], page.GetProperty("events").EnumerateArray().Select(change => change.GetProperty("event").GetString()));
+        Assert.Equal(
+            ["put", "delete"],
+            page.GetProperty("events").EnumerateArray().Select(change => change.GetProperty("event").GetString())
+        );
         Assert.Equal(
             [FeedCursor.Format(Hash, FakeFeed.PositionOf(1)), FeedCursor.Format(Hash, FakeFeed.PositionOf(2))],
-            page.GetProperty("events").EnumerateArray().Select(change => change.GetProperty("cursor").GetString()));
+            page.GetProperty("events").EnumerateArray().Select(change => change.GetProperty("cursor").GetString())
+        );
         Assert.Equal("1", page.GetProperty("events")[0].GetProperty("value").GetString());
         Assert.Equal(FeedCursor.Format(Hash, FakeFeed.PositionOf(2)), page.GetProperty("cursor").GetString());
         Assert.Equal((TimeSpan.FromSeconds(30), false), (_server.Feed.LastWait, _server.Feed.LastQuery!.IsConnected));
@@ -159,7 +180,13 @@ public sealed class WatchRoutesTests : IAsyncLifetime
             FeedCursor.Format(FeedCursor.Hash("default", "a"u8), FakeFeed.Now),
             FeedCursor.Format(Hash, FakeFeed.Now)[..^1] + "A",
             FeedCursor.Format(Hash, FakeFeed.Now with { Delivered = -1 }),
-            FeedCursor.Format(Hash, FakeFeed.Now with { Timestamp = Timestamp.FromTime(DateTimeOffset.UtcNow.AddHours(25)) }),
+            FeedCursor.Format(
+                Hash,
+                FakeFeed.Now with
+                {
+                    Timestamp = Timestamp.FromTime(DateTimeOffset.UtcNow.AddHours(25)),
+                }
+            ),
         };
         foreach (var cursor in cursors)
         {
@@ -178,7 +205,10 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     {
         foreach (var query in new[] { "", "?wait=1s" })
         {
-            _server.Feed.NextFailure = Failure.NotApplied(code, "So it is.") with { GcThreshold = code == ErrorCode.CursorCompacted ? new Timestamp(42) : default };
+            _server.Feed.NextFailure = Failure.NotApplied(code, "So it is.") with
+            {
+                GcThreshold = code == ErrorCode.CursorCompacted ? new Timestamp(42) : default,
+            };
             using var response = await _server.SendAsync(HttpMethod.Get, $"/v1/watch/default{query}");
             var problem = await Problems.AssertIsAsync(response, code);
             Assert.Equal(code == ErrorCode.CursorCompacted, problem.TryGetProperty("gcThreshold", out _));
@@ -189,7 +219,9 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     public async Task A_stream_that_cannot_go_on_ends_with_its_reason_and_its_cursor()
     {
         // The clock stands still, so that no progress event becomes due between the change and the end.
-        await using var server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton<TimeProvider>(new FakeTimeProvider()));
+        await using var server = await ApiServer.StartAsync(add: builder =>
+            builder.Services.AddSingleton<TimeProvider>(new FakeTimeProvider())
+        );
         await using var stream = await EventReader.OpenAsync(server, "/v1/watch/default");
         await stream.NextAsync();
         server.Feed.Publish(FakeFeed.Put(1, "a", "1"));
@@ -197,7 +229,10 @@ public sealed class WatchRoutesTests : IAsyncLifetime
 
         server.Feed.End(Failure.NotApplied(ErrorCode.CursorCompacted, "gone"));
 
-        Assert.Equal([": cursor_compacted: gone", $": cursor={FeedCursor.Format(Hash, FakeFeed.PositionOf(1))}"], await stream.ReadCommentsToEndAsync());
+        Assert.Equal(
+            [": cursor_compacted: gone", $": cursor={FeedCursor.Format(Hash, FakeFeed.PositionOf(1))}"],
+            await stream.ReadCommentsToEndAsync()
+        );
         await server.Feed.Closed.Task.WaitAsync(Token);
     }
 
@@ -233,12 +268,16 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     public async Task A_stream_waits_for_a_free_place()
     {
         var time = new NoticingTime(LongRequests.Pause);
-        await using var small = await ApiServer.StartAsync(new ApiOptions { MaxConcurrentWatches = 1 }, builder => builder.Services.AddSingleton<TimeProvider>(time));
+        await using var small = await ApiServer.StartAsync(new ApiOptions { MaxConcurrentWatches = 1 }, builder =>
+            builder.Services.AddSingleton<TimeProvider>(time)
+        );
         Task<EventReader> opening;
         await using (var first = await EventReader.OpenAsync(small, "/v1/watch/default"))
         {
             await first.NextAsync();
-            opening = EventReader.OpenAsync(small, "/v1/watch/default", request => request.Headers.Add("GrainDb-Timeout", "60s"));
+            opening = EventReader.OpenAsync(small, "/v1/watch/default", request =>
+                request.Headers.Add("GrainDb-Timeout", "60s")
+            );
             await time.Noticed.Task.WaitAsync(Token);
         }
 
@@ -256,7 +295,9 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         foreach (var (path, budget) in new[] { ("/v1/watch/default", "1ms"), ("/v1/watch/default?wait=0s", "60s") })
         {
             _server.Feed.NextFailure = Failure.NotApplied(ErrorCode.Unavailable, "nobody leads");
-            using var refused = await _server.SendAsync(HttpMethod.Get, path, request => request.Headers.Add("GrainDb-Timeout", budget));
+            using var refused = await _server.SendAsync(HttpMethod.Get, path, request =>
+                request.Headers.Add("GrainDb-Timeout", budget)
+            );
             await Problems.AssertIsAsync(refused, ErrorCode.Unavailable);
         }
     }
@@ -273,7 +314,10 @@ public sealed class WatchRoutesTests : IAsyncLifetime
 
         var stopping = server.StopAsync();
 
-        Assert.Equal([": this node is stopping", $": cursor={FeedCursor.Format(Hash, FakeFeed.Now)}"], await stream.ReadCommentsToEndAsync());
+        Assert.Equal(
+            [": this node is stopping", $": cursor={FeedCursor.Format(Hash, FakeFeed.Now)}"],
+            await stream.ReadCommentsToEndAsync()
+        );
         Assert.Empty((await polling).GetProperty("events").EnumerateArray());
         await stopping;
         await server.DisposeAsync();
@@ -287,7 +331,8 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         await stopping.CancelAsync();
         server.Feed.NextFailure = Failure.NotApplied(ErrorCode.Unavailable, "nobody leads");
 
-        await using var stream = await EventReader.OpenAsync(server, "/v1/watch/default"); // with 200: a browser comes again after nothing else
+        // With 200: a browser comes again after nothing else.
+        await using var stream = await EventReader.OpenAsync(server, "/v1/watch/default");
 
         Assert.Equal([": this node is stopping"], await stream.ReadCommentsToEndAsync());
     }
@@ -295,11 +340,18 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_reader_that_takes_nothing_is_ended_with_the_cursor_behind_what_it_was_given()
     {
-        await using var server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton<TimeProvider>(new HastyTime()));
+        await using var server = await ApiServer.StartAsync(add: builder =>
+            builder.Services.AddSingleton<TimeProvider>(new HastyTime())
+        );
         server.Feed.EndlessBytes = 100_000;
         using var client = new TcpClient { NoDelay = true, ReceiveBufferSize = 4096 };
         await client.ConnectAsync(server.Address.Host, server.Address.Port, Token);
-        await client.GetStream().WriteAsync("GET /v1/watch/default HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray(), Token);
+        await client
+            .GetStream()
+            .WriteAsync(
+                "GET /v1/watch/default HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray(),
+                Token
+            );
 
         await server.Feed.Closed.Task.WaitAsync(Token);
 
@@ -310,14 +362,26 @@ public sealed class WatchRoutesTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Cursors_come_back_as_they_were() => CsCheck.Check.Sample(
-        CsCheck.Gen.Select(CsCheck.Gen.ULong, CsCheck.Gen.Long[1, Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)).Milliseconds],
-        CsCheck.Gen.Int[0, int.MaxValue], CsCheck.Gen.Long),
-        (hash, milliseconds, delivered, incarnation) =>
-        {
-            var position = new FeedPosition(Timestamp.FromParts(milliseconds, 3), delivered, incarnation);
-            Assert.Equal(position, FeedCursor.Parse(FeedCursor.Format(hash, position), "from", hash, TimeProvider.System));
-        });
+    public void Cursors_come_back_as_they_were() =>
+        CsCheck.Check.Sample(
+            CsCheck.Gen.Select(
+                CsCheck.Gen.ULong,
+                CsCheck.Gen.Long[
+                    1,
+                    Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)).Milliseconds
+                ],
+                CsCheck.Gen.Int[0, int.MaxValue],
+                CsCheck.Gen.Long
+            ),
+            (hash, milliseconds, delivered, incarnation) =>
+            {
+                var position = new FeedPosition(Timestamp.FromParts(milliseconds, 3), delivered, incarnation);
+                Assert.Equal(
+                    position,
+                    FeedCursor.Parse(FeedCursor.Format(hash, position), "from", hash, TimeProvider.System)
+                );
+            }
+        );
 
     /// <summary>Tells when somebody begins a wait of this length.</summary>
     private sealed class NoticingTime(TimeSpan wait) : TimeProvider

@@ -68,19 +68,41 @@ public sealed class ErrorTableTests
         var normal = ProblemMapper.Normalize(new Failure(ErrorCode.Unavailable, outcome, "x"));
         Assert.Equal(ErrorCode.OutcomeUnknown, normal.Code);
         Assert.Equal(outcome, normal.Outcome);
-        Assert.Equal(ErrorCode.Unavailable, ProblemMapper.Normalize(Failure.NotApplied(ErrorCode.Unavailable, "x")).Code);
+        Assert.Equal(
+            ErrorCode.Unavailable,
+            ProblemMapper.Normalize(Failure.NotApplied(ErrorCode.Unavailable, "x")).Code
+        );
     }
 
     [Fact]
     public void An_unknown_outcome_never_claims_to_be_certain() =>
-        Assert.Equal(Outcome.Unknown, ProblemMapper.Normalize(Failure.NotApplied(ErrorCode.OutcomeUnknown, "x")).Outcome);
+        Assert.Equal(
+            Outcome.Unknown,
+            ProblemMapper.Normalize(Failure.NotApplied(ErrorCode.OutcomeUnknown, "x")).Outcome
+        );
 
     [Fact]
     public void Retry_after_is_whole_seconds_rounded_up()
     {
-        Assert.Equal(2, ProblemMapper.RetryAfterSeconds(Failure.NotApplied(ErrorCode.Overloaded, "x") with { RetryAfter = TimeSpan.FromMilliseconds(1001) }));
+        Assert.Equal(
+            2,
+            ProblemMapper.RetryAfterSeconds(
+                Failure.NotApplied(ErrorCode.Overloaded, "x") with
+                {
+                    RetryAfter = TimeSpan.FromMilliseconds(1001),
+                }
+            )
+        );
         Assert.Equal(1, ProblemMapper.RetryAfterSeconds(Failure.NotApplied(ErrorCode.Unavailable, "x")));
-        Assert.Equal(1, ProblemMapper.RetryAfterSeconds(Failure.NotApplied(ErrorCode.Unavailable, "x") with { RetryAfter = TimeSpan.Zero }));
+        Assert.Equal(
+            1,
+            ProblemMapper.RetryAfterSeconds(
+                Failure.NotApplied(ErrorCode.Unavailable, "x") with
+                {
+                    RetryAfter = TimeSpan.Zero,
+                }
+            )
+        );
         Assert.Null(ProblemMapper.RetryAfterSeconds(Failure.NotApplied(ErrorCode.KeyNotFound, "x")));
         Assert.Null(ProblemMapper.RetryAfterSeconds(Failure.NotApplied(ErrorCode.TransactionConflict, "x")));
     }
@@ -99,22 +121,47 @@ public sealed class ErrorTableTests
     [Fact]
     public void Time_that_ran_out_leaves_a_write_uncertain()
     {
-        Assert.Equal(ErrorCode.OutcomeUnknown, ProblemMiddleware.Describe(new OperationCanceledException(), "PUT").Code);
+        Assert.Equal(
+            ErrorCode.OutcomeUnknown,
+            ProblemMiddleware.Describe(new OperationCanceledException(), "PUT").Code
+        );
         Assert.Equal(ErrorCode.Unavailable, ProblemMiddleware.Describe(new OperationCanceledException(), "GET").Code);
     }
 
     [Fact]
     public void The_server_s_own_refusals_are_translated()
     {
-        Assert.Equal(ErrorCode.RequestTooLarge, ProblemMiddleware.Describe(new BadHttpRequestException("x", 413), "PUT").Code);
-        Assert.Equal(ErrorCode.InvalidRequest, ProblemMiddleware.Describe(new BadHttpRequestException("x", 408), "PUT").Code);
+        Assert.Equal(
+            ErrorCode.RequestTooLarge,
+            ProblemMiddleware.Describe(new BadHttpRequestException("x", 413), "PUT").Code
+        );
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            ProblemMiddleware.Describe(new BadHttpRequestException("x", 408), "PUT").Code
+        );
     }
 
     [Fact]
     public void A_conflict_names_its_keys_and_not_too_many()
     {
-        var keys = Enumerable.Range(0, 1000).Select(i => new Interfaces.Errors.ConflictKey("default", i == 0 ? new byte[] { 0xFF } : System.Text.Encoding.UTF8.GetBytes($"k{i}"))).ToList();
-        var problem = System.Text.Json.JsonDocument.Parse(ProblemMapper.Serialize(Failure.NotApplied(ErrorCode.TransactionConflict, "x") with { Keys = keys }, "t")).RootElement.GetProperty("keys");
+        var keys = Enumerable
+            .Range(0, 1000)
+            .Select(i => new Interfaces.Errors.ConflictKey(
+                "default",
+                i == 0 ? new byte[] { 0xFF } : System.Text.Encoding.UTF8.GetBytes($"k{i}")
+            ))
+            .ToList();
+        var problem = System
+            .Text.Json.JsonDocument.Parse(
+                ProblemMapper.Serialize(
+                    Failure.NotApplied(ErrorCode.TransactionConflict, "x") with
+                    {
+                        Keys = keys,
+                    },
+                    "t"
+                )
+            )
+            .RootElement.GetProperty("keys");
         Assert.Equal(ProblemMapper.MaxConflictKeys, problem.GetArrayLength());
         Assert.Equal("""{"keyspace":"default","key64":"_w"}""", problem[0].GetRawText());
         Assert.Equal("""{"keyspace":"default","key":"k1"}""", problem[1].GetRawText());
@@ -124,20 +171,39 @@ public sealed class ErrorTableTests
     public void An_unknown_outcome_names_the_transaction_where_there_is_one()
     {
         var failure = Failure.Unknown(ErrorCode.OutcomeUnknown, "x");
-        Assert.DoesNotContain("txnId", System.Text.Encoding.UTF8.GetString(ProblemMapper.Serialize(failure, "t")), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "txnId",
+            System.Text.Encoding.UTF8.GetString(ProblemMapper.Serialize(failure, "t")),
+            StringComparison.Ordinal
+        );
         var id = new Interfaces.Transactions.TransactionId(new Timestamp(1), 2);
         Assert.Contains(
             "\"txnId\":\"00000000000000010000000000000002\"",
             System.Text.Encoding.UTF8.GetString(ProblemMapper.Serialize(failure with { Transaction = id }, "t")),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_mismatch_names_the_version_or_null()
     {
-        var there = ProblemMapper.Serialize(Failure.NotApplied(ErrorCode.VersionMismatch, "x") with { CurrentVersion = new Timestamp(255) }, "t");
-        Assert.Contains("\"currentVersion\":\"00000000000000ff\"", System.Text.Encoding.UTF8.GetString(there), StringComparison.Ordinal);
+        var there = ProblemMapper.Serialize(
+            Failure.NotApplied(ErrorCode.VersionMismatch, "x") with
+            {
+                CurrentVersion = new Timestamp(255),
+            },
+            "t"
+        );
+        Assert.Contains(
+            "\"currentVersion\":\"00000000000000ff\"",
+            System.Text.Encoding.UTF8.GetString(there),
+            StringComparison.Ordinal
+        );
         var absent = ProblemMapper.Serialize(Failure.NotApplied(ErrorCode.VersionMismatch, "x"), "t");
-        Assert.Contains("\"currentVersion\":null", System.Text.Encoding.UTF8.GetString(absent), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"currentVersion\":null",
+            System.Text.Encoding.UTF8.GetString(absent),
+            StringComparison.Ordinal
+        );
     }
 }

@@ -10,53 +10,96 @@ public sealed class FailureTranslationTests : IAsyncLifetime
 {
     private ApiServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(new ApiOptions { MaxConcurrentOperations = 2 });
+    public async ValueTask InitializeAsync() =>
+        _server = await ApiServer.StartAsync(new ApiOptions { MaxConcurrentOperations = 2 });
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
     public Task Every_code_becomes_its_document() => Assert.AllAsync(Enum.GetValues<ErrorCode>(), async code =>
-    {
-        await AssertFromStoreAsync(code);
-        await AssertFromTransactionsAsync(code);
-        await AssertFromAdministrationAsync(code);
-    });
+        {
+            await AssertFromStoreAsync(code);
+            await AssertFromTransactionsAsync(code);
+            await AssertFromAdministrationAsync(code);
+        });
 
     private async Task AssertFromStoreAsync(ErrorCode code)
     {
-        var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.") { CurrentVersion = new Timestamp(1), GcThreshold = new Timestamp(2) };
-        foreach (var (method, path) in new[] { (HttpMethod.Put, "/v1/kv/default/a"), (HttpMethod.Get, "/v1/kv/default/a"), (HttpMethod.Get, "/v1/kv/default"),
-            (HttpMethod.Get, "/v1/history/default/a"), (HttpMethod.Delete, "/v1/kv/default/a") })
+        var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.")
+        {
+            CurrentVersion = new Timestamp(1),
+            GcThreshold = new Timestamp(2),
+        };
+        foreach (
+            var (method, path) in new[]
+            {
+                (HttpMethod.Put, "/v1/kv/default/a"),
+                (HttpMethod.Get, "/v1/kv/default/a"),
+                (HttpMethod.Get, "/v1/kv/default"),
+                (HttpMethod.Get, "/v1/history/default/a"),
+                (HttpMethod.Delete, "/v1/kv/default/a"),
+            }
+        )
         {
             _server.Store.NextFailure = failure;
             var response = await _server.SendAsync(method, path);
             var problem = await Problems.AssertIsAsync(response, code);
             Assert.Equal("Because of 7.", problem.GetProperty("detail").GetString());
             Assert.Equal(ErrorTable.NameOf(failure.Outcome), problem.GetProperty("outcome").GetString());
-            Assert.Equal(failure.Retryable && failure.Code != ErrorCode.TransactionConflict, response.Headers.RetryAfter is not null);
+            Assert.Equal(
+                failure.Retryable && failure.Code != ErrorCode.TransactionConflict,
+                response.Headers.RetryAfter is not null
+            );
             Assert.Equal(code == ErrorCode.VersionMismatch, problem.TryGetProperty("currentVersion", out _));
-            Assert.Equal(code is ErrorCode.SnapshotTooOld or ErrorCode.CursorCompacted, problem.TryGetProperty("gcThreshold", out _));
+            Assert.Equal(
+                code is ErrorCode.SnapshotTooOld or ErrorCode.CursorCompacted,
+                problem.TryGetProperty("gcThreshold", out _)
+            );
         }
     }
 
     private async Task AssertFromTransactionsAsync(ErrorCode code)
     {
         var id = new TransactionId(new Timestamp(1), 2);
-        var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.") { Keys = [new ConflictKey("default", "a"u8.ToArray())], Transaction = id };
-        foreach (var (method, path) in new[]
+        var failure = new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.")
         {
-            ("POST", "/v1/txn"), ("POST", "/v1/transact"), ("POST", $"/v1/txn/{id}/commit"), ("POST", $"/v1/txn/{id}/rollback"), ("POST", $"/v1/txn/{id}/keepalive"),
-            ("GET", $"/v1/txn/{id}/kv/default/a"), ("GET", $"/v1/txn/{id}/kv/default"), ("PUT", $"/v1/txn/{id}/kv/default/a"), ("DELETE", $"/v1/txn/{id}/kv/default/a"),
-        })
+            Keys = [new ConflictKey("default", "a"u8.ToArray())],
+            Transaction = id,
+        };
+        foreach (
+            var (method, path) in new[]
+            {
+                ("POST", "/v1/txn"),
+                ("POST", "/v1/transact"),
+                ("POST", $"/v1/txn/{id}/commit"),
+                ("POST", $"/v1/txn/{id}/rollback"),
+                ("POST", $"/v1/txn/{id}/keepalive"),
+                ("GET", $"/v1/txn/{id}/kv/default/a"),
+                ("GET", $"/v1/txn/{id}/kv/default"),
+                ("PUT", $"/v1/txn/{id}/kv/default/a"),
+                ("DELETE", $"/v1/txn/{id}/kv/default/a"),
+            }
+        )
         {
             _server.Transactions.NextFailure = failure;
-            var response = path == "/v1/transact"
-                ? await _server.SendJsonAsync(HttpMethod.Post, path, """{"reads":[{"keyspace":"default","key":"a"}]}""")
-                : await _server.SendAsync(new HttpMethod(method), path);
+            var response =
+                path == "/v1/transact"
+                    ? await _server.SendJsonAsync(
+                        HttpMethod.Post,
+                        path,
+                        """{"reads":[{"keyspace":"default","key":"a"}]}"""
+                    )
+                    : await _server.SendAsync(new HttpMethod(method), path);
             var problem = await Problems.AssertIsAsync(response, code);
             Assert.Equal("Because of 7.", problem.GetProperty("detail").GetString());
-            Assert.Equal(failure.Retryable && failure.Code != ErrorCode.TransactionConflict, response.Headers.RetryAfter is not null);
-            Assert.Equal(code is ErrorCode.TransactionConflict or ErrorCode.NotAnInteger, problem.TryGetProperty("keys", out _));
+            Assert.Equal(
+                failure.Retryable && failure.Code != ErrorCode.TransactionConflict,
+                response.Headers.RetryAfter is not null
+            );
+            Assert.Equal(
+                code is ErrorCode.TransactionConflict or ErrorCode.NotAnInteger,
+                problem.TryGetProperty("keys", out _)
+            );
             Assert.Equal(code == ErrorCode.OutcomeUnknown, problem.TryGetProperty("txnId", out _));
         }
     }
@@ -65,15 +108,22 @@ public sealed class FailureTranslationTests : IAsyncLifetime
     public async Task A_bug_in_a_commit_leaves_it_uncertain()
     {
         _server.Transactions.NextException = new InvalidOperationException("inside");
-        var problem = await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Post, "/v1/txn/00000000000000010000000000000002/commit"), ErrorCode.Internal);
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Post, "/v1/txn/00000000000000010000000000000002/commit"),
+            ErrorCode.Internal
+        );
         Assert.Equal("unknown", problem.GetProperty("outcome").GetString());
     }
 
     private async Task AssertFromAdministrationAsync(ErrorCode code)
     {
-        _server.Catalog.NextException = new GrainDbException(new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7."));
+        _server.Catalog.NextException = new GrainDbException(
+            new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.")
+        );
         await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces"), code);
-        _server.Cluster.NextException = new GrainDbException(new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7."));
+        _server.Cluster.NextException = new GrainDbException(
+            new Failure(code, ErrorTable.Of(code).Outcome, "Because of 7.")
+        );
         await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/ring"), code);
     }
 
@@ -91,7 +141,10 @@ public sealed class FailureTranslationTests : IAsyncLifetime
     [Fact]
     public async Task The_pause_that_the_store_asks_for_is_passed_on()
     {
-        _server.Store.NextFailure = Failure.NotApplied(ErrorCode.Overloaded, "Full.") with { RetryAfter = TimeSpan.FromMilliseconds(2500) };
+        _server.Store.NextFailure = Failure.NotApplied(ErrorCode.Overloaded, "Full.") with
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(2500),
+        };
         var response = await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a");
         Assert.Equal(TimeSpan.FromSeconds(3), response.Headers.RetryAfter!.Delta);
     }
@@ -103,7 +156,10 @@ public sealed class FailureTranslationTests : IAsyncLifetime
     public async Task A_bug_is_500_without_its_inside(string method, string outcome)
     {
         _server.Store.NextException = new InvalidOperationException("inside");
-        var problem = await Problems.AssertIsAsync(await _server.SendAsync(new HttpMethod(method), "/v1/kv/default/a"), ErrorCode.Internal);
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendAsync(new HttpMethod(method), "/v1/kv/default/a"),
+            ErrorCode.Internal
+        );
         Assert.Equal(outcome, problem.GetProperty("outcome").GetString());
         Assert.DoesNotContain("inside", problem.GetRawText(), StringComparison.Ordinal);
     }
@@ -112,9 +168,13 @@ public sealed class FailureTranslationTests : IAsyncLifetime
     public async Task Administration_that_runs_out_of_time_says_what_is_certain()
     {
         _server.Cluster.Gate = new TaskCompletionSource().Task;
-        var read = await _server.SendAsync(HttpMethod.Get, "/v1/ring", request => request.Headers.Add("GrainDb-Timeout", "1ms"));
+        var read = await _server.SendAsync(HttpMethod.Get, "/v1/ring", request =>
+            request.Headers.Add("GrainDb-Timeout", "1ms")
+        );
         await Problems.AssertIsAsync(read, ErrorCode.Unavailable);
-        var write = await _server.SendAsync(HttpMethod.Post, "/v1/admin/gc", request => request.Headers.Add("GrainDb-Timeout", "1ms"));
+        var write = await _server.SendAsync(HttpMethod.Post, "/v1/admin/gc", request =>
+            request.Headers.Add("GrainDb-Timeout", "1ms")
+        );
         await Problems.AssertIsAsync(write, ErrorCode.OutcomeUnknown);
     }
 

@@ -4,7 +4,10 @@ using GrainDb.Api.Tests.Serving;
 
 namespace GrainDb.Api.Tests.Errors;
 
-/// <summary>Requests that no decent client would send, byte by byte over a socket. None may reach the store, each gets its document.</summary>
+/// <summary>
+/// Requests that no decent client would send, byte by byte over a socket. None may reach the store, each gets its
+/// document.
+/// </summary>
 public sealed class HostileRequestTests : IAsyncLifetime
 {
     private const string Ending = "Host: x\r\nConnection: close\r\n";
@@ -38,7 +41,9 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [InlineData("a\\b", "a\\b")]
     public async Task Keys_in_the_path_are_their_bytes(string path, string key)
     {
-        var put = await _server.SendRawAsync($"PUT /v1/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx");
+        var put = await _server.SendRawAsync(
+            $"PUT /v1/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx"
+        );
         Assert.Equal(201, put.Status);
         Assert.Equal(Encoding.UTF8.GetBytes(key), _server.Store.LastWrite!.Key.ToArray());
         Assert.Equal(0, _server.Cluster.Collections);
@@ -55,14 +60,28 @@ public sealed class HostileRequestTests : IAsyncLifetime
     public async Task Every_text_survives_a_round_trip_through_the_path()
     {
         // NUL cannot pass: HTTP servers refuse it in a path. It travels in key64.
-        await Gen.String[1, 60].Where(text => !text.Contains('\0', StringComparison.Ordinal)).SampleAsync(async text =>
-        {
-            var bytes = Encoding.UTF8.GetBytes(text);
-            var path = string.Concat(bytes.Select(value => char.IsAsciiLetterOrDigit((char)value) || value is (byte)'/' or (byte)'.' ? ((char)value).ToString() : $"%{value:X2}"));
-            var put = await _server.SendRawAsync($"PUT /v1/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 0\r\n\r\n");
-            Assert.InRange(put.Status, 200, 201);
-            Assert.Equal(bytes, _server.Store.LastWrite!.Key.ToArray());
-        }, iter: 200, threads: 1);
+        await Gen.String[1, 60]
+            .Where(text => !text.Contains('\0', StringComparison.Ordinal))
+            .SampleAsync(
+                async text =>
+                {
+                    var bytes = Encoding.UTF8.GetBytes(text);
+                    var path = string.Concat(
+                        bytes.Select(value =>
+                            char.IsAsciiLetterOrDigit((char)value) || value is (byte)'/' or (byte)'.'
+                                ? ((char)value).ToString()
+                                : $"%{value:X2}"
+                        )
+                    );
+                    var put = await _server.SendRawAsync(
+                        $"PUT /v1/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 0\r\n\r\n"
+                    );
+                    Assert.InRange(put.Status, 200, 201);
+                    Assert.Equal(bytes, _server.Store.LastWrite!.Key.ToArray());
+                },
+                iter: 200,
+                threads: 1
+            );
     }
 
     [Theory]
@@ -85,14 +104,22 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [InlineData("GET /v1/txn//kv/default/a", ErrorCode.TransactionNotFound, "''")]
     [InlineData("DELETE /v1/txn/%zz/kv/default/a", ErrorCode.TransactionNotFound, "'%zz'")]
     [InlineData("GET /v1/txn/00000000000000010000000000000001/kv/default/%zz", ErrorCode.InvalidKey, "position 0")]
-    [InlineData("GET /v1/txn/00000000000000010000000000000001/kv/default?prefix=%zz", ErrorCode.InvalidKey, "position 0")]
+    [InlineData(
+        "GET /v1/txn/00000000000000010000000000000001/kv/default?prefix=%zz",
+        ErrorCode.InvalidKey,
+        "position 0"
+    )]
     [InlineData("GET /v1/txn/00000000000000010000000000000001/kv/../../commit", ErrorCode.KeyspaceNotFound, "'..'")]
     [InlineData("GET /v1/k%76/default/a", ErrorCode.RouteNotFound, "must not have escapes")]
     [InlineData("GET /v1/./kv/default/a", ErrorCode.RouteNotFound, "must not have escapes")]
     public async Task Bad_targets_are_refused_with_their_position(string line, ErrorCode code, string why)
     {
         var response = await _server.SendRawAsync($"{line} HTTP/1.1\r\n{Ending}\r\n");
-        Assert.Contains(why, Problems.AssertIs(response, code).GetProperty("detail").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            why,
+            Problems.AssertIs(response, code).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(0, _server.Store.Calls + _server.Transactions.Calls);
     }
 
@@ -135,7 +162,10 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [InlineData("GET /v1/kv/default/a HTTP/9.9\r\nHost: x\r\n\r\n", "version", 505)]
     [InlineData("nonsense\r\n\r\n", "METHOD TARGET HTTP/1.1")]
     [InlineData("PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: ten\r\n\r\n", "content length")]
-    [InlineData("PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nx", "Content-Length")]
+    [InlineData(
+        "PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nx",
+        "Content-Length"
+    )]
     [InlineData("PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip\r\n\r\nx", "")]
     public async Task What_the_server_refuses_itself_is_a_document_too(string request, string why, int status = 400)
     {
@@ -150,12 +180,28 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [Fact]
     public async Task Overlong_headers_and_targets_are_refused_with_their_limit()
     {
-        var header = await _server.SendRawAsync($"GET /v1/kv/default/a HTTP/1.1\r\n{Ending}GrainDb-Session: {new string('x', 40_000)}\r\n\r\n");
-        Assert.Contains("32768", Problems.AssertIs(header, ErrorCode.InvalidRequest, 431).GetProperty("detail").GetString(), StringComparison.Ordinal);
-        var many = await _server.SendRawAsync($"GET /v1/kv/default/a HTTP/1.1\r\n{Ending}{string.Concat(Enumerable.Repeat("A: b\r\n", 200))}\r\n");
-        Assert.Contains("100", Problems.AssertIs(many, ErrorCode.InvalidRequest, 431).GetProperty("detail").GetString(), StringComparison.Ordinal);
+        var header = await _server.SendRawAsync(
+            $"GET /v1/kv/default/a HTTP/1.1\r\n{Ending}GrainDb-Session: {new string('x', 40_000)}\r\n\r\n"
+        );
+        Assert.Contains(
+            "32768",
+            Problems.AssertIs(header, ErrorCode.InvalidRequest, 431).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
+        var many = await _server.SendRawAsync(
+            $"GET /v1/kv/default/a HTTP/1.1\r\n{Ending}{string.Concat(Enumerable.Repeat("A: b\r\n", 200))}\r\n"
+        );
+        Assert.Contains(
+            "100",
+            Problems.AssertIs(many, ErrorCode.InvalidRequest, 431).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
         var line = await _server.SendRawAsync($"GET /v1/kv/default/{new string('a', 70_000)} HTTP/1.1\r\n{Ending}\r\n");
-        Assert.Contains("65536", Problems.AssertIs(line, ErrorCode.InvalidRequest, 414).GetProperty("detail").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "65536",
+            Problems.AssertIs(line, ErrorCode.InvalidRequest, 414).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(0, _server.Store.Calls);
     }
 
@@ -164,7 +210,10 @@ public sealed class HostileRequestTests : IAsyncLifetime
     {
         var second = await RawRequest.SendAsync(_server.Address, async (stream, token) =>
         {
-            await stream.WriteAsync("PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx"u8.ToArray(), token);
+            await stream.WriteAsync(
+                "PUT /v1/kv/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx"u8.ToArray(),
+                token
+            );
             Assert.Equal(201, (await RawRequest.ReadAsync(stream, token)).Status);
             await stream.WriteAsync("GET /v1/kv/default/%00 HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), token);
         });
@@ -183,7 +232,9 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [InlineData("GrainDb-Timeout: forever\r\n")]
     public async Task Wrong_and_repeated_headers(string headers)
     {
-        var response = await _server.SendRawAsync($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}{headers}Content-Length: 1\r\n\r\nx");
+        var response = await _server.SendRawAsync(
+            $"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}{headers}Content-Length: 1\r\n\r\nx"
+        );
         Problems.AssertIs(response, ErrorCode.InvalidRequest);
         Assert.Equal(0, _server.Store.Calls);
     }
@@ -191,14 +242,23 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [Fact]
     public async Task A_content_type_above_its_limit_is_refused()
     {
-        var response = await _server.SendRawAsync($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Type: text/{new string('x', 251)}\r\nContent-Length: 1\r\n\r\nx");
-        Assert.Contains("255", Problems.AssertIs(response, ErrorCode.InvalidRequest).GetProperty("detail").GetString(), StringComparison.Ordinal);
+        var response = await _server.SendRawAsync(
+            $"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Type: text/{new string('x', 251)}\r\n"
+                + "Content-Length: 1\r\n\r\nx"
+        );
+        Assert.Contains(
+            "255",
+            Problems.AssertIs(response, ErrorCode.InvalidRequest).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task A_value_that_is_announced_too_long_is_refused_before_it_is_sent()
     {
-        var response = await _server.SendRawAsync($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Expect: 100-continue\r\nContent-Length: 99999999999\r\n\r\n");
+        var response = await _server.SendRawAsync(
+            $"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Expect: 100-continue\r\nContent-Length: 99999999999\r\n\r\n"
+        );
         var problem = Problems.AssertIs(response, ErrorCode.ValueTooLarge);
         Assert.Contains("1048576", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Equal(0, _server.Store.Calls);
@@ -210,7 +270,10 @@ public sealed class HostileRequestTests : IAsyncLifetime
         var chunk = new byte[64 * 1024];
         var response = await RawRequest.SendAsync(_server.Address, async (stream, token) =>
         {
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n"), token);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n"),
+                token
+            );
             for (var i = 0; i < 17; i++)
             {
                 await stream.WriteAsync("10000\r\n"u8.ToArray(), token);
@@ -229,17 +292,26 @@ public sealed class HostileRequestTests : IAsyncLifetime
     {
         var response = await RawRequest.SendAsync(_server.Address, async (stream, token) =>
         {
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n"), token);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n"),
+                token
+            );
             for (var i = 0; i < 10; i++)
             {
-                await stream.WriteAsync(Encoding.ASCII.GetBytes($"3E8\r\n{new string((char)('0' + i), 1000)}\r\n"), token);
+                await stream.WriteAsync(
+                    Encoding.ASCII.GetBytes($"3E8\r\n{new string((char)('0' + i), 1000)}\r\n"),
+                    token
+                );
                 await stream.FlushAsync(token);
             }
 
             await stream.WriteAsync("0\r\n\r\n"u8.ToArray(), token);
         });
         Assert.Equal(201, response.Status);
-        Assert.Equal(string.Concat(Enumerable.Range(0, 10).Select(i => new string((char)('0' + i), 1000))), Encoding.ASCII.GetString(_server.Store.LastWrite!.Value.Span));
+        Assert.Equal(
+            string.Concat(Enumerable.Range(0, 10).Select(i => new string((char)('0' + i), 1000))),
+            Encoding.ASCII.GetString(_server.Store.LastWrite!.Value.Span)
+        );
     }
 
     [Theory]
@@ -248,8 +320,14 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [InlineData("1\r\nxyz\r\n0\r\n\r\n")]
     public async Task Broken_chunks_are_refused(string body)
     {
-        var response = await _server.SendRawAsync($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n{body}");
-        Assert.Contains("length in hex digits", Problems.AssertIs(response, ErrorCode.InvalidRequest).GetProperty("detail").GetString(), StringComparison.Ordinal);
+        var response = await _server.SendRawAsync(
+            $"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Transfer-Encoding: chunked\r\n\r\n{body}"
+        );
+        Assert.Contains(
+            "length in hex digits",
+            Problems.AssertIs(response, ErrorCode.InvalidRequest).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(0, _server.Store.Calls);
     }
 
@@ -258,7 +336,10 @@ public sealed class HostileRequestTests : IAsyncLifetime
     {
         await RawRequest.SendAsync(_server.Address, async (stream, token) =>
         {
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Length: 100\r\n\r\nshort"), token);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Length: 100\r\n\r\nshort"),
+                token
+            );
             stream.Socket.Shutdown(System.Net.Sockets.SocketShutdown.Send);
         });
         Assert.Equal(0, _server.Store.Calls);
@@ -282,10 +363,16 @@ public sealed class HostileRequestTests : IAsyncLifetime
         // Two requests in one packet: the refused one must not swallow or shift the next.
         var response = await RawRequest.SendAsync(_server.Address, async (stream, token) =>
         {
-            await stream.WriteAsync(Encoding.ASCII.GetBytes("PUT /v1/kv/default/%zz HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"), token);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes("PUT /v1/kv/default/%zz HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"),
+                token
+            );
             var refused = await RawRequest.ReadAsync(stream, token);
             Problems.AssertIs(refused, ErrorCode.InvalidKey);
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx"), token);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"PUT /v1/kv/default/a HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx"),
+                token
+            );
         });
         Assert.Equal(201, response.Status);
         Assert.Equal(1, _server.Store.Calls);
@@ -294,10 +381,17 @@ public sealed class HostileRequestTests : IAsyncLifetime
     [Fact]
     public async Task Random_targets_never_break_the_server()
     {
-        await Gen.Char["/v1kvdefault%20.?&=+-_~:;@!$'()*,#\\zF"].Array[1, 40].Select(characters => new string(characters)).SampleAsync(async target =>
-        {
-            var response = await _server.SendRawAsync($"GET /v1/kv/default/{target} HTTP/1.1\r\n{Ending}\r\n");
-            Assert.InRange(response.Status, 200, 431);
-        }, iter: 200, threads: 1);
+        await Gen.Char["/v1kvdefault%20.?&=+-_~:;@!$'()*,#\\zF"]
+            .Array[1, 40]
+            .Select(characters => new string(characters))
+            .SampleAsync(
+                async target =>
+                {
+                    var response = await _server.SendRawAsync($"GET /v1/kv/default/{target} HTTP/1.1\r\n{Ending}\r\n");
+                    Assert.InRange(response.Status, 200, 431);
+                },
+                iter: 200,
+                threads: 1
+            );
     }
 }

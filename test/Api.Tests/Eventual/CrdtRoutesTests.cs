@@ -15,8 +15,20 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
 
     [Theory]
     [InlineData("counters", """{"increment":5}""", """{"increment":-7}""", "counter", "-2")]
-    [InlineData("sets", """{"add":["a","b",{"value64":"_w"}]}""", """{"remove":["a"]}""", "orset", """["b",{"value64":"_w"}]""")]
-    [InlineData("maps", """{"set":{"name":"Ada","age":36,"tags":[1, null]}}""", """{"set":{"age":37}}""", "lwwmap", """{"age":37,"name":"Ada","tags":[1, null]}""")]
+    [InlineData(
+        "sets",
+        """{"add":["a","b",{"value64":"_w"}]}""",
+        """{"remove":["a"]}""",
+        "orset",
+        """["b",{"value64":"_w"}]"""
+    )]
+    [InlineData(
+        "maps",
+        """{"set":{"name":"Ada","age":36,"tags":[1, null]}}""",
+        """{"set":{"age":37}}""",
+        "lwwmap",
+        """{"age":37,"name":"Ada","tags":[1, null]}"""
+    )]
     [InlineData("maps", """{"set":{"a":1,"b":2}}""", """{"remove":["a"]}""", "lwwmap", """{"b":2}""")]
     [InlineData("registers", """{"set":"on"}""", """{"set":{"level":3}}""", "register", """{"level":3}""")]
     [InlineData("registers", """{"set":"on"}""", """{"set":null}""", "register", "null")]
@@ -37,9 +49,15 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_key_that_is_not_there_is_404_also_after_a_deletion()
     {
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/crdt/counters/k"), ErrorCode.KeyNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/crdt/counters/k"),
+            ErrorCode.KeyNotFound
+        );
         await OperateAsync("counters", """{"increment":5}""");
-        Assert.Equal(HttpStatusCode.NoContent, (await _server.SendAsync(HttpMethod.Delete, "/v1/kv/counters/a/b")).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await _server.SendAsync(HttpMethod.Delete, "/v1/kv/counters/a/b")).StatusCode
+        );
         var deleted = await _server.SendAsync(HttpMethod.Get, "/v1/crdt/counters/a/b");
         await Problems.AssertIsAsync(deleted, ErrorCode.KeyNotFound);
         Assert.True(deleted.Headers.Contains("GrainDb-Context"));
@@ -53,7 +71,11 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
     [InlineData("registers", """{"remove":["a"]}""", """{"set": value}""")]
     [InlineData("cache", """{"increment":1}""", "conflict siblings")]
     [InlineData("default", """{"increment":1}""", "is strong")]
-    public async Task What_the_type_does_not_take_is_refused_with_what_it_takes(string keyspace, string body, string why) => await RefusedAsync(keyspace, body, ErrorCode.UnsupportedForFamily, why);
+    public async Task What_the_type_does_not_take_is_refused_with_what_it_takes(
+        string keyspace,
+        string body,
+        string why
+    ) => await RefusedAsync(keyspace, body, ErrorCode.UnsupportedForFamily, why);
 
     [Theory]
     [InlineData("counters", "{}", "exactly one of increment, add, remove and set")]
@@ -69,14 +91,18 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
     [InlineData("maps", """{"set":[1]}""", "an object of fields is expected")]
     [InlineData("maps", """{"set":{}}""", "it is empty")]
     [InlineData("maps", """{"set":{"a":1,"a":2}}""", "twice")]
-    public async Task Bodies_that_are_wrong_are_refused_with_where(string keyspace, string body, string why) => await RefusedAsync(keyspace, body, ErrorCode.InvalidRequest, why);
+    public async Task Bodies_that_are_wrong_are_refused_with_where(string keyspace, string body, string why) =>
+        await RefusedAsync(keyspace, body, ErrorCode.InvalidRequest, why);
 
     [Fact]
     public async Task Fields_go_to_the_store_as_they_were_written()
     {
         await OperateAsync("maps", """{"set":{"näme": {"x" : 1}}}""");
         var field = Assert.Single(_server.Eventual.LastWrite!.Operation!.Fields);
-        Assert.Equal(("näme", """{"x" : 1}"""), (Encoding.UTF8.GetString(field.Name.Span), Encoding.UTF8.GetString(field.Value.Span)));
+        Assert.Equal(
+            ("näme", """{"x" : 1}"""),
+            (Encoding.UTF8.GetString(field.Name.Span), Encoding.UTF8.GetString(field.Value.Span))
+        );
         Assert.Equal(EventualWriteKind.Operate, _server.Eventual.LastWrite.Kind);
     }
 
@@ -88,7 +114,10 @@ public sealed class CrdtRoutesTests : IAsyncLifetime
         Assert.False(first.Headers.Contains("GrainDb-Idempotent-Replay"));
         Assert.True(second.Headers.Contains("GrainDb-Idempotent-Replay"));
         Assert.Equal(5, (await _server.GetJsonAsync("/v1/crdt/counters/a/b")).GetProperty("value").GetInt32());
-        await Problems.AssertIsAsync(await OperateAsync("counters", """{"increment":6}""", "once"), ErrorCode.IdempotencyMismatch);
+        await Problems.AssertIsAsync(
+            await OperateAsync("counters", """{"increment":6}""", "once"),
+            ErrorCode.IdempotencyMismatch
+        );
     }
 
     private async Task RefusedAsync(string keyspace, string body, ErrorCode code, string why)

@@ -78,7 +78,9 @@ public sealed class EventualKeysTests : IAsyncLifetime
         Assert.False(never.Headers.Contains("GrainDb-Context"));
         var put = await PutAsync("/v1/kv/cache/k", "a");
 
-        var deletion = await _server.SendAsync(HttpMethod.Delete, "/v1/kv/cache/k", request => request.Headers.Add("GrainDb-Context", Header(put, "GrainDb-Context")));
+        var deletion = await _server.SendAsync(HttpMethod.Delete, "/v1/kv/cache/k", request =>
+            request.Headers.Add("GrainDb-Context", Header(put, "GrainDb-Context"))
+        );
 
         Assert.Equal(HttpStatusCode.NoContent, deletion.StatusCode);
         var deleted = await GetAsync("/v1/kv/cache/k");
@@ -98,16 +100,35 @@ public sealed class EventualKeysTests : IAsyncLifetime
     public async Task A_reader_that_has_the_version_is_told_so()
     {
         var put = await PutAsync("/v1/kv/cache/k", "a");
-        var same = await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request => request.Headers.IfNoneMatch.Add(put.Headers.ETag!));
+        var same = await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request =>
+            request.Headers.IfNoneMatch.Add(put.Headers.ETag!)
+        );
         Assert.Equal(HttpStatusCode.NotModified, same.StatusCode);
         await PutAsync("/v1/kv/cache/k", "b");
         Assert.Equal(
             HttpStatusCode.MultipleChoices,
-            (await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request => request.Headers.IfNoneMatch.Add(put.Headers.ETag!))).StatusCode);
+            (
+                await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request =>
+                    request.Headers.IfNoneMatch.Add(put.Headers.ETag!)
+                )
+            ).StatusCode
+        );
 
         // Several values are no success, nor is none: conditions do not count there.
-        Assert.Equal(HttpStatusCode.MultipleChoices, (await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request => request.Headers.IfMatch.Add(put.Headers.ETag!))).StatusCode);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/none", request => request.Headers.IfMatch.Add(put.Headers.ETag!)), ErrorCode.KeyNotFound);
+        Assert.Equal(
+            HttpStatusCode.MultipleChoices,
+            (
+                await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request =>
+                    request.Headers.IfMatch.Add(put.Headers.ETag!)
+                )
+            ).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/none", request =>
+                request.Headers.IfMatch.Add(put.Headers.ETag!)
+            ),
+            ErrorCode.KeyNotFound
+        );
     }
 
     [Theory]
@@ -121,7 +142,9 @@ public sealed class EventualKeysTests : IAsyncLifetime
     {
         await GetAsync($"/v1/kv/cache/k?consistency={level}");
         Assert.Equal(new EventualLevel(kind, count), _server.Eventual.LastLevel);
-        await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request => request.Headers.Add("GrainDb-Consistency", level));
+        await _server.SendAsync(HttpMethod.Get, "/v1/kv/cache/k", request =>
+            request.Headers.Add("GrainDb-Consistency", level)
+        );
         Assert.Equal(new EventualLevel(kind, count), _server.Eventual.LastLevel);
     }
 
@@ -150,7 +173,9 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [InlineData("DELETE", "session", ErrorCode.UnsupportedForFamily)]
     public async Task Levels_that_do_not_exist_here_are_refused(string method, string level, ErrorCode code)
     {
-        var response = await _server.SendAsync(new HttpMethod(method), "/v1/kv/cache/k", request => request.Headers.Add("GrainDb-Consistency", level));
+        var response = await _server.SendAsync(new HttpMethod(method), "/v1/kv/cache/k", request =>
+            request.Headers.Add("GrainDb-Consistency", level)
+        );
         await Problems.AssertIsAsync(response, code);
         Assert.Equal(0, _server.Eventual.Calls);
     }
@@ -161,7 +186,10 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [InlineData("A", "complete encoding")]
     public async Task A_context_that_is_none_is_named(string context, string why)
     {
-        var problem = await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a", context), ErrorCode.InvalidRequest);
+        var problem = await Problems.AssertIsAsync(
+            await PutAsync("/v1/kv/cache/k", "a", context),
+            ErrorCode.InvalidRequest
+        );
         Assert.StartsWith("GrainDb-Context", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Contains(why, problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Equal(0, _server.Eventual.Calls);
@@ -169,7 +197,10 @@ public sealed class EventualKeysTests : IAsyncLifetime
 
     [Fact]
     public async Task A_context_that_is_too_long_is_refused_unread() =>
-        await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a", new string('A', 6000)), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await PutAsync("/v1/kv/cache/k", "a", new string('A', 6000)),
+            ErrorCode.InvalidRequest
+        );
 
     [Theory]
     [InlineData("PUT", "/v1/kv/cache/k", "If-Match", "*")]
@@ -178,7 +209,12 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [InlineData("GET", "/v1/kv/cache/k?asOf=00000000000000ff", null, null)]
     [InlineData("GET", "/v1/kv/counters/k", null, null)]
     [InlineData("PUT", "/v1/kv/counters/k", null, null)]
-    public async Task What_an_eventual_keyspace_does_not_offer_is_refused(string method, string path, string? header, string? value)
+    public async Task What_an_eventual_keyspace_does_not_offer_is_refused(
+        string method,
+        string path,
+        string? header,
+        string? value
+    )
     {
         var response = await _server.SendAsync(new HttpMethod(method), path, request =>
         {
@@ -192,7 +228,12 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [Fact]
     public async Task A_failed_write_says_who_has_it()
     {
-        _server.Eventual.Votes = [new("node1", EventualReply.Ok, "", IsStale: false), new("node2", EventualReply.Hinted, "", IsStale: false), new("node3", EventualReply.Timeout, "", IsStale: false)];
+        _server.Eventual.Votes =
+        [
+            new("node1", EventualReply.Ok, "", IsStale: false),
+            new("node2", EventualReply.Hinted, "", IsStale: false),
+            new("node3", EventualReply.Timeout, "", IsStale: false),
+        ];
         _server.Eventual.NextFailure = Failure.Unknown(ErrorCode.OutcomeUnknown, "1 of the replicas has it.");
         var response = await PutAsync("/v1/kv/cache/k", "a");
         await Problems.AssertIsAsync(response, ErrorCode.OutcomeUnknown);
@@ -203,7 +244,10 @@ public sealed class EventualKeysTests : IAsyncLifetime
     [Fact]
     public async Task A_key_with_too_many_siblings_is_a_conflict()
     {
-        _server.Eventual.NextFailure = Failure.NotApplied(ErrorCode.TooManySiblings, "the key has 32 concurrent values");
+        _server.Eventual.NextFailure = Failure.NotApplied(
+            ErrorCode.TooManySiblings,
+            "the key has 32 concurrent values"
+        );
         await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a"), ErrorCode.TooManySiblings);
     }
 
@@ -211,22 +255,33 @@ public sealed class EventualKeysTests : IAsyncLifetime
     public async Task An_explained_read_has_what_each_replica_said()
     {
         await PutAsync("/v1/kv/cache/k", "abc");
-        _server.Eventual.Votes = [new("node1", EventualReply.Ok, "[7:1]", IsStale: false), new("node2", EventualReply.NeedsRepair, "", IsStale: true)];
+        _server.Eventual.Votes =
+        [
+            new("node1", EventualReply.Ok, "[7:1]", IsStale: false),
+            new("node2", EventualReply.NeedsRepair, "", IsStale: true),
+        ];
         var explained = await _server.GetJsonAsync("/v1/kv/cache/k?explain=true&consistency=r%3D1");
         Assert.Equal("r=1", explained.GetProperty("level").GetString());
         Assert.Equal(1, explained.GetProperty("needed").GetInt32());
         Assert.True(explained.GetProperty("found").GetBoolean());
         Assert.Equal(3, explained.GetProperty("values")[0].GetProperty("bytes").GetInt32());
         Assert.Equal("coordinator", explained.GetProperty("servedBy").GetProperty("role").GetString());
-        Assert.Equal("""[{"node":"node1","reply":"ok","clock":"[7:1]","stale":false},{"node":"node2","reply":"needsRepair","clock":null,"stale":true}]""",
-            explained.GetProperty("replicas").GetRawText());
+        Assert.Equal(
+            """[{"node":"node1","reply":"ok","clock":"[7:1]","stale":false},"""
+                + """{"node":"node2","reply":"needsRepair","clock":null,"stale":true}]""",
+            explained.GetProperty("replicas").GetRawText()
+        );
         Assert.True(explained.GetProperty("repairTriggered").GetBoolean());
     }
 
     [Fact]
     public async Task An_explained_write_has_what_each_replica_said()
     {
-        _server.Eventual.Votes = [new("node1", EventualReply.Ok, "", IsStale: false), new("node2", EventualReply.Hinted, "", IsStale: false)];
+        _server.Eventual.Votes =
+        [
+            new("node1", EventualReply.Ok, "", IsStale: false),
+            new("node2", EventualReply.Hinted, "", IsStale: false),
+        ];
         var explained = await ApiServer.ReadJsonAsync(await PutAsync("/v1/kv/cache/k?explain=true", "a"));
         Assert.Equal(2, explained.GetProperty("needed").GetInt32());
         Assert.Equal("hinted", explained.GetProperty("replicas")[1].GetProperty("reply").GetString());
@@ -241,14 +296,22 @@ public sealed class EventualKeysTests : IAsyncLifetime
         var second = await PutAsync("/v1/kv/cache/k", "a", idempotencyKey: "once");
         Assert.Equal(first.Headers.ETag, second.Headers.ETag);
         Assert.Equal("true", Header(second, "GrainDb-Idempotent-Replay"));
-        await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "b", idempotencyKey: "once"), ErrorCode.IdempotencyMismatch);
-        await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a", Header(first, "GrainDb-Context"), "once"), ErrorCode.IdempotencyMismatch);
+        await Problems.AssertIsAsync(
+            await PutAsync("/v1/kv/cache/k", "b", idempotencyKey: "once"),
+            ErrorCode.IdempotencyMismatch
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("/v1/kv/cache/k", "a", Header(first, "GrainDb-Context"), "once"),
+            ErrorCode.IdempotencyMismatch
+        );
     }
 
     [Fact]
     public async Task A_keyspace_that_cannot_be_found_out_is_unavailable_and_nothing_is_done()
     {
-        _server.Directory.NextException = new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer"));
+        _server.Directory.NextException = new GrainDbException(
+            Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer")
+        );
         await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a"), ErrorCode.Unavailable);
         await Problems.AssertIsAsync(await GetAsync("/v1/kv/unknown/k"), ErrorCode.KeyspaceNotFound);
         Assert.Equal(0, _server.Eventual.Calls + _server.Store.Calls);
@@ -273,8 +336,14 @@ public sealed class EventualKeysTests : IAsyncLifetime
               {"get":{"keyspace":"counters","key":"k"}},
               {"get":{"keyspace":"unknown","key":"k"}}]}
             """;
-        var results = (await ApiServer.ReadJsonAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/batch", Body))).GetProperty("results").EnumerateArray().ToList();
-        Assert.Equal([201, 200, 201, 300, 204, 404, 400, 400, 400, 400, 404], results.Select(result => result.GetProperty("status").GetInt32()));
+        var results = (await ApiServer.ReadJsonAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/batch", Body)))
+            .GetProperty("results")
+            .EnumerateArray()
+            .ToList();
+        Assert.Equal(
+            [201, 200, 201, 300, 204, 404, 400, 400, 400, 400, 404],
+            results.Select(result => result.GetProperty("status").GetInt32())
+        );
         Assert.Equal("v", results[1].GetProperty("value").GetString());
         Assert.NotEmpty(results[1].GetProperty("context").GetString()!);
         Assert.Equal(2, results[3].GetProperty("siblings").GetArrayLength());
@@ -287,8 +356,13 @@ public sealed class EventualKeysTests : IAsyncLifetime
 
     private Task<HttpResponseMessage> GetAsync(string path) => _server.SendAsync(HttpMethod.Get, path);
 
-    private Task<HttpResponseMessage> PutAsync(string path, string value, string? context = null, string? idempotencyKey = null, string mediaType = "text/plain") =>
-        _server.SendAsync(HttpMethod.Put, path, request =>
+    private Task<HttpResponseMessage> PutAsync(
+        string path,
+        string value,
+        string? context = null,
+        string? idempotencyKey = null,
+        string mediaType = "text/plain"
+    ) => _server.SendAsync(HttpMethod.Put, path, request =>
         {
             request.Content = new StringContent(value, Encoding.UTF8, new MediaTypeHeaderValue(mediaType));
             if (context is not null)
@@ -297,7 +371,9 @@ public sealed class EventualKeysTests : IAsyncLifetime
                 request.Headers.Add("Idempotency-Key", idempotencyKey);
         });
 
-    private static string Header(HttpResponseMessage response, string name) => Assert.Single(response.Headers.GetValues(name));
+    private static string Header(HttpResponseMessage response, string name) =>
+        Assert.Single(response.Headers.GetValues(name));
 
-    private static Task<string> TextAsync(HttpResponseMessage response) => response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+    private static Task<string> TextAsync(HttpResponseMessage response) =>
+        response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 }

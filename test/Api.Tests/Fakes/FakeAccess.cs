@@ -3,7 +3,9 @@ using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Api.Tests.Fakes;
 
-/// <summary>API keys and audit entries in memory. A node learns of a key only by a refresh, as if another node had created it.</summary>
+/// <summary>
+/// API keys and audit entries in memory. A node learns of a key only by a refresh, as if another node had created it.
+/// </summary>
 internal sealed class FakeAccess : IApiKeyStore, IAuditLog
 {
     private readonly ConcurrentDictionary<string, ApiKey> _stored = new(StringComparer.Ordinal);
@@ -30,13 +32,19 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
         return Task.FromResult<IReadOnlyList<ApiKey>>(_known);
     }
 
-    public Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken) =>
-        Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));
+    public Task<bool> TryAddAsync(
+        ApiKey key,
+        Func<IReadOnlyList<ApiKey>, bool> unless,
+        CancellationToken cancellationToken
+    ) => Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));
 
-    public Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken) => Task.FromResult(_stored.TryRemove(id, out var key) ? key : null);
+    public Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken) =>
+        Task.FromResult(_stored.TryRemove(id, out var key) ? key : null);
 
     public Task<AuditEntry> BeginAsync(string action, string target, ApiKey? by, string? address) =>
-        Task.FromResult(new AuditEntry("", default, "node1", by?.Id, by?.Name, address, action, target, Status: null, Detail: null));
+        Task.FromResult(
+            new AuditEntry("", default, "node1", by?.Id, by?.Name, address, action, target, Status: null, Detail: null)
+        );
 
     public Task EndAsync(AuditEntry entry, int status, string? detail)
     {
@@ -44,5 +52,10 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
         return Task.CompletedTask;
     }
 
-    public Task<IReadOnlyList<AuditEntry>> ListAsync(string? before, int limit, TimeSpan timeout, CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<AuditEntry>>([]);
+    public Task<IReadOnlyList<AuditEntry>> ListAsync(
+        string? before,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => Task.FromResult<IReadOnlyList<AuditEntry>>([]);
 }

@@ -6,19 +6,38 @@ namespace GrainDb.Api.Tests.Fakes;
 /// <summary>Records requests, and knows one job.</summary>
 internal sealed class FakeBackups : IBackups
 {
-    private static readonly BackupJob Job = new("j1", BackupJobKind.Backup, "monday", "node1", "0000000000010000", ["default"], DateTimeOffset.UnixEpoch);
+    private static readonly BackupJob Job = new(
+        "j1",
+        BackupJobKind.Backup,
+        "monday",
+        "node1",
+        "0000000000010000",
+        ["default"],
+        DateTimeOffset.UnixEpoch
+    );
 
     public List<object> Requests { get; } = [];
 
-    public Task<BegunJob> BeginBackupAsync(BackupRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken) => BeginAsync(request);
+    public Task<BegunJob> BeginBackupAsync(
+        BackupRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) => BeginAsync(request);
 
-    public Task<BegunJob> BeginRestoreAsync(RestoreRequest request, IdempotencyStamp? idempotency, CancellationToken cancellationToken) => BeginAsync(request);
+    public Task<BegunJob> BeginRestoreAsync(
+        RestoreRequest request,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) => BeginAsync(request);
 
-    public Task<BackupList> ListAsync(CancellationToken cancellationToken) => Task.FromResult(new BackupList([], [], [Job]));
+    public Task<BackupList> ListAsync(CancellationToken cancellationToken) =>
+        Task.FromResult(new BackupList([], [], [Job]));
 
-    public Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken) => Task.FromResult(id == Job.Id ? Job : null);
+    public Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken) =>
+        Task.FromResult(id == Job.Id ? Job : null);
 
-    public Task<BackupJob?> CancelAsync(string id, CancellationToken cancellationToken) => GetJobAsync(id, cancellationToken);
+    public Task<BackupJob?> CancelAsync(string id, CancellationToken cancellationToken) =>
+        GetJobAsync(id, cancellationToken);
 
     private Task<BegunJob> BeginAsync(object request)
     {

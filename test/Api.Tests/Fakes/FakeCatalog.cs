@@ -37,51 +37,69 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
         return Task.FromResult(_keyspaces.GetValueOrDefault(name));
     }
 
-    public Task<KeyspaceChange> CreateAsync(KeyspaceDescriptor keyspace, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public Task<KeyspaceChange> CreateAsync(
+        KeyspaceDescriptor keyspace,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         Enter();
         LastCreated = keyspace;
         return Task.FromResult(Once(idempotency, () =>
-        {
-            if (!_keyspaces.TryGetValue(keyspace.Name, out var there))
             {
-                _keyspaces.Add(keyspace.Name, keyspace);
-                return new KeyspaceChange(keyspace, Created: true, IsRepeated: false);
-            }
+                if (!_keyspaces.TryGetValue(keyspace.Name, out var there))
+                {
+                    _keyspaces.Add(keyspace.Name, keyspace);
+                    return new KeyspaceChange(keyspace, Created: true, IsRepeated: false);
+                }
 
-            return there.Partitioning == keyspace.Partitioning && there.Partitions == keyspace.Partitions && there.Retention == keyspace.Retention
-                && there.DefaultIsolation == keyspace.DefaultIsolation
-                ? new KeyspaceChange(there, Created: false, IsRepeated: false)
-                : throw new GrainDbException(Failure.NotApplied(ErrorCode.KeyspaceExists, "It exists with another configuration."));
-        }));
+                return
+                    there.Partitioning == keyspace.Partitioning
+                    && there.Partitions == keyspace.Partitions
+                    && there.Retention == keyspace.Retention
+                    && there.DefaultIsolation == keyspace.DefaultIsolation
+                    ? new KeyspaceChange(there, Created: false, IsRepeated: false)
+                    : throw new GrainDbException(
+                        Failure.NotApplied(ErrorCode.KeyspaceExists, "It exists with another configuration.")
+                    );
+            }));
     }
 
-    public Task<KeyspaceChange> UpdateAsync(string name, KeyspacePatch patch, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public Task<KeyspaceChange> UpdateAsync(
+        string name,
+        KeyspacePatch patch,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         Enter();
         return Task.FromResult(Once(idempotency, () =>
-        {
-            Require(name);
-            var old = _keyspaces[name];
-            _keyspaces[name] = old with
             {
-                Retention = patch.Retention ?? old.Retention,
-                DefaultIsolation = patch.DefaultIsolation ?? old.DefaultIsolation,
-                Generation = old.Generation + 1,
-            };
-            return new KeyspaceChange(_keyspaces[name], Created: false, IsRepeated: false);
-        }));
+                Require(name);
+                var old = _keyspaces[name];
+                _keyspaces[name] = old with
+                {
+                    Retention = patch.Retention ?? old.Retention,
+                    DefaultIsolation = patch.DefaultIsolation ?? old.DefaultIsolation,
+                    Generation = old.Generation + 1,
+                };
+                return new KeyspaceChange(_keyspaces[name], Created: false, IsRepeated: false);
+            }));
     }
 
-    public Task<KeyspaceChange> DeleteAsync(string name, IdempotencyStamp? idempotency, CancellationToken cancellationToken)
+    public Task<KeyspaceChange> DeleteAsync(
+        string name,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    )
     {
         Enter();
         return Task.FromResult(Once(idempotency, () =>
-        {
-            Require(name);
-            _keyspaces.Remove(name, out var deleted);
-            return new KeyspaceChange(deleted!, Created: false, IsRepeated: false);
-        }));
+            {
+                Require(name);
+                _keyspaces.Remove(name, out var deleted);
+                return new KeyspaceChange(deleted!, Created: false, IsRepeated: false);
+            }));
     }
 
     private KeyspaceChange Once(IdempotencyStamp? stamp, Func<KeyspaceChange> change)
@@ -92,8 +110,13 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
         if (_stamps.TryGetValue(stamp.Key, out var there))
         {
             return there.Hash == stamp.RequestHash
-                ? there.Change with { IsRepeated = true }
-                : throw new GrainDbException(Failure.NotApplied(ErrorCode.IdempotencyMismatch, "The key was used for another request."));
+                ? there.Change with
+                {
+                    IsRepeated = true,
+                }
+                : throw new GrainDbException(
+                    Failure.NotApplied(ErrorCode.IdempotencyMismatch, "The key was used for another request.")
+                );
         }
 
         var done = change();
@@ -104,7 +127,9 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
     private void Require(string name)
     {
         if (!_keyspaces.ContainsKey(name))
-            throw new GrainDbException(Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'."));
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{name}'.")
+            );
     }
 
     private void Enter()

@@ -34,13 +34,14 @@ internal sealed class FakeDirectory : IKeyspaceDirectory
         return new(Find(name));
     }
 
-    private static KeyspaceDescriptor Eventual(string name, ConflictPolicy policy) => new()
-    {
-        Name = name,
-        Family = KeyspaceFamily.Eventual,
-        Partitioning = KeyspacePartitioning.Hash,
-        Partitions = KeyspaceLimits.DefaultEventualPartitions,
-        ReplicationFactor = 3,
-        Conflict = policy,
-    };
+    private static KeyspaceDescriptor Eventual(string name, ConflictPolicy policy) =>
+        new()
+        {
+            Name = name,
+            Family = KeyspaceFamily.Eventual,
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = KeyspaceLimits.DefaultEventualPartitions,
+            ReplicationFactor = 3,
+            Conflict = policy,
+        };
 }

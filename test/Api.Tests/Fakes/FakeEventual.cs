@@ -7,14 +7,19 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Tests.Fakes;
 
-/// <summary>Eventual keyspaces in memory on one replica, with real contexts and states, for tests of the API alone. Every call is counted.</summary>
+/// <summary>
+/// Eventual keyspaces in memory on one replica, with real contexts and states, for tests of the API alone. Every call
+/// is counted.
+/// </summary>
 internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
 {
     public static readonly Guid Actor = new(7, 0, 0, new byte[8]);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Keyspace, string Key), DottedSet> _states = [];
-    private readonly Dictionary<string, (UInt128 Hash, EventualWriteResult Result)> _stamps = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (UInt128 Hash, EventualWriteResult Result)> _stamps = new(
+        StringComparer.Ordinal
+    );
     private Timestamp _clock = Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private ulong _counter;
 
@@ -44,66 +49,130 @@ internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
     public RangeId? LastRepair { get; private set; }
 
     public ValueTask<EventualWriteResult> WriteAsync(
-        string keyspace, EventualWrite write, EventualLevel level, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+        string keyspace,
+        EventualWrite write,
+        EventualLevel level,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         (LastWrite, LastLevel, LastStamp, LastTimeout) = (write, level, idempotency, timeout);
         if (Enter() is { } failure)
-            return new(EventualWriteResult.Failed(failure) with { Replicas = Votes, Coordinator = "node1", Region = "local", Partition = new(17) });
+            return new(
+                EventualWriteResult.Failed(failure) with
+                {
+                    Replicas = Votes,
+                    Coordinator = "node1",
+                    Region = "local",
+                    Partition = new(17),
+                }
+            );
         lock (_lock)
         {
             if (idempotency is not null && _stamps.TryGetValue(idempotency.Key, out var there))
             {
-                return new(there.Hash == idempotency.RequestHash
-                    ? there.Result with { IsRepeated = true }
-                    : EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.IdempotencyMismatch, "The key was used for another request.")));
+                return new(
+                    there.Hash == idempotency.RequestHash
+                        ? there.Result with
+                        {
+                            IsRepeated = true,
+                        }
+                        : EventualWriteResult.Failed(
+                            Failure.NotApplied(ErrorCode.IdempotencyMismatch, "The key was used for another request.")
+                        )
+                );
             }
 
-            var result = Write(directory.Find(keyspace)!.Conflict, (keyspace, Convert.ToHexString(write.Key.Span)), write);
+            var result = Write(
+                directory.Find(keyspace)!.Conflict,
+                (keyspace, Convert.ToHexString(write.Key.Span)),
+                write
+            );
             if (idempotency is not null)
                 _stamps.Add(idempotency.Key, (idempotency.RequestHash, result));
             return new(result);
         }
     }
 
-    public ValueTask<EventualReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, EventualLevel level, TimeSpan timeout, CancellationToken cancellationToken)
+    public ValueTask<EventualReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        EventualLevel level,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         (LastLevel, LastTimeout) = (level, timeout);
         if (Enter() is { } failure)
-            return new(EventualReadResult.Failed(failure) with { Replicas = Votes, Coordinator = "node1", Region = "local", Partition = new(17) });
+            return new(
+                EventualReadResult.Failed(failure) with
+                {
+                    Replicas = Votes,
+                    Coordinator = "node1",
+                    Region = "local",
+                    Partition = new(17),
+                }
+            );
         var set = _states.GetValueOrDefault((keyspace, Convert.ToHexString(key.Span)), DottedSet.Empty);
-        return new(new EventualReadResult
-        {
-            State = set.IsEmpty ? default : DottedSetCodec.Encode(set),
-            Context = CausalContext.Of(set, key.Span).Encode(),
-            Coordinator = "node1",
-            Region = "local",
-            Partition = new(17),
-            Replicas = Votes,
-            Now = _clock,
-            IsRepaired = Votes.Any(vote => vote.IsStale),
-        });
+        return new(
+            new EventualReadResult
+            {
+                State = set.IsEmpty ? default : DottedSetCodec.Encode(set),
+                Context = CausalContext.Of(set, key.Span).Encode(),
+                Coordinator = "node1",
+                Region = "local",
+                Partition = new(17),
+                Replicas = Votes,
+                Now = _clock,
+                IsRepaired = Votes.Any(vote => vote.IsStale),
+            }
+        );
     }
 
-    public Task<ConflictPage> ListConflictsAsync(string keyspace, ConflictPosition? after, int limit, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<ConflictPage> ListConflictsAsync(
+        string keyspace,
+        ConflictPosition? after,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastAfter = after;
         if (Enter() is { } failure)
             return Task.FromResult(ConflictPage.Failed(failure));
         var rest = Conflicts.Where(conflict => after is null || conflict.At < after.At).ToList();
-        return Task.FromResult(new ConflictPage
-        {
-            Conflicts = [.. rest.Take(limit)],
-            Next = rest.Count > limit ? new ConflictPosition(rest[limit - 1].At, rest[limit - 1].Winner) : null,
-            Missing = ["node3"],
-        });
+        return Task.FromResult(
+            new ConflictPage
+            {
+                Conflicts = [.. rest.Take(limit)],
+                Next = rest.Count > limit ? new ConflictPosition(rest[limit - 1].At, rest[limit - 1].Winner) : null,
+                Missing = ["node3"],
+            }
+        );
     }
 
-    public Task<ConflictDismissal> DismissConflictAsync(string keyspace, ReadOnlyMemory<byte> key, Dot winner, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<ConflictDismissal> DismissConflictAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        Dot winner,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastDismissal = (key, winner);
-        return Task.FromResult(Enter() is { } failure
-            ? ConflictDismissal.Failed(failure)
-            : new ConflictDismissal { Found = Conflicts.RemoveAll(conflict => conflict.Winner == winner && conflict.Key.Span.SequenceEqual(key.Span)) > 0, Missing = ["node3"] });
+        return Task.FromResult(
+            Enter() is { } failure
+                ? ConflictDismissal.Failed(failure)
+                : new ConflictDismissal
+                {
+                    Found =
+                        Conflicts.RemoveAll(conflict =>
+                            conflict.Winner == winner && conflict.Key.Span.SequenceEqual(key.Span)
+                        ) > 0,
+                    Missing = ["node3"],
+                }
+        );
     }
 
     public Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
@@ -126,7 +195,10 @@ internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
         var current = _states.GetValueOrDefault(key, DottedSet.Empty);
         var dot = new Dot(Actor, ++_counter);
         Assert.True(CausalContext.TryDecode(write.Context, write.Key.Span, out var context, out var problem), problem);
-        var seen = policy == ConflictPolicy.Siblings && (write.Kind != EventualWriteKind.Delete || !write.Context.IsEmpty) ? context.Seen : context.Seen.Join(current.Context);
+        var seen =
+            policy == ConflictPolicy.Siblings && (write.Kind != EventualWriteKind.Delete || !write.Context.IsEmpty)
+                ? context.Seen
+                : context.Seen.Join(current.Context);
         var deleted = write.Kind == EventualWriteKind.Delete;
         var expires = write.TimeToLive is { } lifetime ? _clock.Add(lifetime) : Timestamp.Zero;
         var stored = write.Kind switch
@@ -151,12 +223,13 @@ internal sealed class FakeEventual(FakeDirectory directory) : IEventualStore
         };
     }
 
-    private byte[] Operate(ConflictPolicy policy, DottedSet current, Dot dot, CrdtOperation operation) => (policy, operation.Action) switch
-    {
-        (ConflictPolicy.Counter, _) => CrdtReading.Counter(current).Increment(dot, operation.By).Encode(),
-        (_, CrdtAction.Remove) => CrdtReading.Map(current).Remove(dot, operation.Fields, seen: null).Encode(),
-        _ => CrdtReading.Map(current).Set(new FieldWrite(dot, _clock, default), operation.Fields).Encode(),
-    };
+    private byte[] Operate(ConflictPolicy policy, DottedSet current, Dot dot, CrdtOperation operation) =>
+        (policy, operation.Action) switch
+        {
+            (ConflictPolicy.Counter, _) => CrdtReading.Counter(current).Increment(dot, operation.By).Encode(),
+            (_, CrdtAction.Remove) => CrdtReading.Map(current).Remove(dot, operation.Fields, seen: null).Encode(),
+            _ => CrdtReading.Map(current).Set(new FieldWrite(dot, _clock, default), operation.Fields).Encode(),
+        };
 
     private static byte[] Stored(EventualWrite write)
     {

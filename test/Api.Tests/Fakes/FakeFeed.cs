@@ -8,7 +8,11 @@ namespace GrainDb.Api.Tests.Fakes;
 /// <summary>Feeds that give out what a test puts into them, one change a batch.</summary>
 internal sealed class FakeFeed : IChangeFeed
 {
-    public static readonly FeedPosition Now = new(Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)), Delivered: 0, Incarnation: 7);
+    public static readonly FeedPosition Now = new(
+        Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)),
+        Delivered: 0,
+        Incarnation: 7
+    );
 
     private readonly Lock _lock = new();
     private readonly Queue<ChangeBatch> _batches = new();
@@ -33,19 +37,54 @@ internal sealed class FakeFeed : IChangeFeed
     /// <summary>Completes when a stream is closed.</summary>
     public TaskCompletionSource Closed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public static FeedChange Put(int number, string key, string value, string contentType = "text/plain", Timestamp previous = default, TransactionId transaction = default) => new(
-        PositionOf(number), Encoding.Latin1.GetBytes(key), PositionOf(number).Timestamp, false, previous, default, contentType, Encoding.Latin1.GetBytes(value), transaction);
+    public static FeedChange Put(
+        int number,
+        string key,
+        string value,
+        string contentType = "text/plain",
+        Timestamp previous = default,
+        TransactionId transaction = default
+    ) =>
+        new(
+            PositionOf(number),
+            Encoding.Latin1.GetBytes(key),
+            PositionOf(number).Timestamp,
+            false,
+            previous,
+            default,
+            contentType,
+            Encoding.Latin1.GetBytes(value),
+            transaction
+        );
 
     public static FeedChange Delete(int number, string key, Timestamp previous) =>
-        new(PositionOf(number), Encoding.Latin1.GetBytes(key), PositionOf(number).Timestamp, true, previous, default, "", default, default);
+        new(
+            PositionOf(number),
+            Encoding.Latin1.GetBytes(key),
+            PositionOf(number).Timestamp,
+            true,
+            previous,
+            default,
+            "",
+            default,
+            default
+        );
 
-    public static FeedPosition PositionOf(int number) => Now with { Timestamp = new(Now.Timestamp.Value + (ulong)number) };
+    public static FeedPosition PositionOf(int number) =>
+        Now with
+        {
+            Timestamp = new(Now.Timestamp.Value + (ulong)number),
+        };
 
     public void Publish(params FeedChange[] changes) => Publish(new ChangeBatch(changes, changes[^1].Position, null));
 
     public void End(Failure failure) => Publish(new ChangeBatch([], Given, failure));
 
-    public ValueTask<ChangeFeedOpening> OpenAsync(ChangeFeedQuery query, TimeSpan timeout, CancellationToken cancellationToken)
+    public ValueTask<ChangeFeedOpening> OpenAsync(
+        ChangeFeedQuery query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastQuery = query;
         if (NextFailure is { } failure)
@@ -104,7 +143,11 @@ internal sealed class FakeFeed : IChangeFeed
 
         private bool TryMake(out ChangeBatch batch)
         {
-            var change = Put((int)(Position.Timestamp.Value - Now.Timestamp.Value) + 1, "endless", new string('x', feed.EndlessBytes));
+            var change = Put(
+                (int)(Position.Timestamp.Value - Now.Timestamp.Value) + 1,
+                "endless",
+                new string('x', feed.EndlessBytes)
+            );
             batch = new([change], change.Position, null);
             return feed.EndlessBytes > 0;
         }

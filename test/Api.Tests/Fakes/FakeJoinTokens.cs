@@ -16,7 +16,11 @@ internal sealed class FakeJoinTokens(TimeProvider time) : IJoinTokens
     /// <summary>The ids of all calls to revoke.</summary>
     public List<string> Revocations { get; } = [];
 
-    public Task<(JoinTokenInfo Info, string Token)> CreateAsync(string name, TimeSpan lifetime, CancellationToken cancellationToken)
+    public Task<(JoinTokenInfo Info, string Token)> CreateAsync(
+        string name,
+        TimeSpan lifetime,
+        CancellationToken cancellationToken
+    )
     {
         if (Outage is not null)
             throw new GrainDbException(Outage);
@@ -24,7 +28,8 @@ internal sealed class FakeJoinTokens(TimeProvider time) : IJoinTokens
         return Task.FromResult((_tokens[0], Secret));
     }
 
-    public Task<IReadOnlyList<JoinTokenInfo>> ListAsync(CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<JoinTokenInfo>>([.. _tokens]);
+    public Task<IReadOnlyList<JoinTokenInfo>> ListAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<JoinTokenInfo>>([.. _tokens]);
 
     public Task<bool> RevokeAsync(string id, CancellationToken cancellationToken)
     {

@@ -41,12 +41,21 @@ internal sealed class FakeOrderSagas : ISagaStore
         LastStart = start;
         var isNew = _started.TryAdd(start.Id, start);
         var there = _started[start.Id];
-        return Task.FromResult(there.Definition == start.Definition && there.Input.Span.SequenceEqual(start.Input.Span)
-            ? new SagaAnswer { Saga = ViewOf(there), IsRepeated = !isNew }
-            : SagaAnswer.Failed(Failure.NotApplied(ErrorCode.IdempotencyMismatch, "There is another saga of that id.")));
+        return Task.FromResult(
+            there.Definition == start.Definition && there.Input.Span.SequenceEqual(start.Input.Span)
+                ? new SagaAnswer { Saga = ViewOf(there), IsRepeated = !isNew }
+                : SagaAnswer.Failed(
+                    Failure.NotApplied(ErrorCode.IdempotencyMismatch, "There is another saga of that id.")
+                )
+        );
     }
 
-    public async Task<SagaAnswer> FindAsync(string id, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaAnswer> FindAsync(
+        string id,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastWait = wait;
         if (Enter() is { } failure)
@@ -65,25 +74,73 @@ internal sealed class FakeOrderSagas : ISagaStore
     public Task<SagaPage> ListAsync(SagaQuery query, TimeSpan timeout, CancellationToken cancellationToken)
     {
         LastQuery = query;
-        return Task.FromResult(Enter() is { } failure
-            ? SagaPage.Failed(failure)
-            : new SagaPage { Items = [.. _started.Values.Select(start => ViewOf(start).Summary).Take(query.Limit)], Cursor = _started.Count > query.Limit ? "next" : null });
+        return Task.FromResult(
+            Enter() is { } failure
+                ? SagaPage.Failed(failure)
+                : new SagaPage
+                {
+                    Items = [.. _started.Values.Select(start => ViewOf(start).Summary).Take(query.Limit)],
+                    Cursor = _started.Count > query.Limit ? "next" : null,
+                }
+        );
     }
 
-    public Task<SagaAnswer> ActAsync(string id, SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+    public Task<SagaAnswer> ActAsync(
+        string id,
+        SagaCommand command,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
-    public Task<SagaHistory> HistoryAsync(string id, int from, int limit, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken) => throw new NotSupportedException();
+    public Task<SagaHistory> HistoryAsync(
+        string id,
+        int from,
+        int limit,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
     public Task<SagaDefinitionAnswer> PutDefinitionAsync(
-        string name, int version, ReadOnlyMemory<byte> definition, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) => throw new NotSupportedException();
+        string name,
+        int version,
+        ReadOnlyMemory<byte> definition,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
-    public Task<SagaDefinitionAnswer> FindDefinitionAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken) => throw new NotSupportedException();
+    public Task<SagaDefinitionAnswer> FindDefinitionAsync(
+        string name,
+        int version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
-    public Task<SagaDefinitionPage> ListDefinitionsAsync(string? cursor, int limit, TimeSpan timeout, CancellationToken cancellationToken) => throw new NotSupportedException();
+    public Task<SagaDefinitionPage> ListDefinitionsAsync(
+        string? cursor,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException();
 
-    private SagaView ViewOf(SagaStart start) => Look(new SagaView(
-        new SagaSummary { Id = start.Id, Definition = start.Definition, Version = start.Version ?? 1, Status = "pending", StartedAt = Start, UpdatedAt = Start }, start.Input, []));
+    private SagaView ViewOf(SagaStart start) =>
+        Look(
+            new SagaView(
+                new SagaSummary
+                {
+                    Id = start.Id,
+                    Definition = start.Definition,
+                    Version = start.Version ?? 1,
+                    Status = "pending",
+                    StartedAt = Start,
+                    UpdatedAt = Start,
+                },
+                start.Input,
+                []
+            )
+        );
 
     private Failure? Enter()
     {

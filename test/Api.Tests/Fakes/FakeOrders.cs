@@ -16,17 +16,37 @@ internal sealed class FakeOrders : IOrderStore
 
     public Dictionary<string, Shipment> Shipments { get; } = new(StringComparer.Ordinal);
 
-    public Task<OrderAnswer<Article>> SetArticleAsync(Article article, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        SetAsync(_articles, article.Sku, article, idempotency);
+    public Task<OrderAnswer<Article>> SetArticleAsync(
+        Article article,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => SetAsync(_articles, article.Sku, article, idempotency);
 
-    public Task<OrderAnswer<Article>> FindArticleAsync(string sku, TimeSpan timeout, CancellationToken cancellationToken) => FindAsync(_articles, sku, ErrorCode.ArticleNotFound);
+    public Task<OrderAnswer<Article>> FindArticleAsync(
+        string sku,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => FindAsync(_articles, sku, ErrorCode.ArticleNotFound);
 
-    public Task<OrderAnswer<Account>> SetAccountAsync(Account account, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken) =>
-        SetAsync(_accounts, account.Id, account, idempotency);
+    public Task<OrderAnswer<Account>> SetAccountAsync(
+        Account account,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => SetAsync(_accounts, account.Id, account, idempotency);
 
-    public Task<OrderAnswer<Account>> FindAccountAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) => FindAsync(_accounts, id, ErrorCode.AccountNotFound);
+    public Task<OrderAnswer<Account>> FindAccountAsync(
+        string id,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => FindAsync(_accounts, id, ErrorCode.AccountNotFound);
 
-    public Task<OrderAnswer<Shipment>> FindShipmentAsync(string order, TimeSpan timeout, CancellationToken cancellationToken) => FindAsync(Shipments, order, ErrorCode.ShipmentNotFound);
+    public Task<OrderAnswer<Shipment>> FindShipmentAsync(
+        string order,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => FindAsync(Shipments, order, ErrorCode.ShipmentNotFound);
 
     private Task<OrderAnswer<T>> SetAsync<T>(Dictionary<string, T> rows, string key, T item, IdempotencyStamp? stamp)
         where T : class
@@ -36,9 +56,22 @@ internal sealed class FakeOrders : IOrderStore
             return Task.FromResult(new OrderAnswer<T> { Failure = failure });
         if (stamp is not null && !_stamps.TryAdd(stamp.Key, stamp))
         {
-            return Task.FromResult(_stamps[stamp.Key].RequestHash == stamp.RequestHash
-                ? new OrderAnswer<T> { Item = item, IsNew = true, IsRepeated = true }
-                : new OrderAnswer<T> { Failure = Failure.NotApplied(ErrorCode.IdempotencyMismatch, "The key was used for another request.") });
+            return Task.FromResult(
+                _stamps[stamp.Key].RequestHash == stamp.RequestHash
+                    ? new OrderAnswer<T>
+                    {
+                        Item = item,
+                        IsNew = true,
+                        IsRepeated = true,
+                    }
+                    : new OrderAnswer<T>
+                    {
+                        Failure = Failure.NotApplied(
+                            ErrorCode.IdempotencyMismatch,
+                            "The key was used for another request."
+                        ),
+                    }
+            );
         }
 
         var isNew = !rows.ContainsKey(key);
@@ -50,9 +83,11 @@ internal sealed class FakeOrders : IOrderStore
         where T : class
     {
         Calls++;
-        return Task.FromResult(TakeFailure() is { } failure ? new OrderAnswer<T> { Failure = failure }
+        return Task.FromResult(
+            TakeFailure() is { } failure ? new OrderAnswer<T> { Failure = failure }
             : rows.TryGetValue(key, out var item) ? new OrderAnswer<T> { Item = item }
-            : new OrderAnswer<T> { Failure = Failure.NotApplied(absent, "There is none.") });
+            : new OrderAnswer<T> { Failure = Failure.NotApplied(absent, "There is none.") }
+        );
     }
 
     private Failure? TakeFailure()

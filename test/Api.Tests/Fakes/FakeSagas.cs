@@ -46,7 +46,13 @@ internal sealed class FakeSagas : ISagaStore
         using var document = JsonDocument.Parse(row);
         lock (_rows)
         {
-            _rows.Add(new SagaRow(_rows.Count, document.RootElement.GetProperty("event").GetString()!, Encoding.UTF8.GetBytes(row)));
+            _rows.Add(
+                new SagaRow(
+                    _rows.Count,
+                    document.RootElement.GetProperty("event").GetString()!,
+                    Encoding.UTF8.GetBytes(row)
+                )
+            );
             IsComplete = _rows[^1].Event == "ended";
         }
 
@@ -59,7 +65,12 @@ internal sealed class FakeSagas : ISagaStore
         return Answer(start.Id, start.Input);
     }
 
-    public async Task<SagaAnswer> FindAsync(string id, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaAnswer> FindAsync(
+        string id,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastWait = wait;
         if (IsEndless && wait > TimeSpan.Zero)
@@ -73,7 +84,13 @@ internal sealed class FakeSagas : ISagaStore
             : await Answer(id, "{}"u8.ToArray());
     }
 
-    public Task<SagaAnswer> ActAsync(string id, SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<SagaAnswer> ActAsync(
+        string id,
+        SagaCommand command,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         (LastCommand, LastStamp) = (command, idempotency);
         return Answer(id, "{}"u8.ToArray());
@@ -82,10 +99,21 @@ internal sealed class FakeSagas : ISagaStore
     public Task<SagaPage> ListAsync(SagaQuery query, TimeSpan timeout, CancellationToken cancellationToken)
     {
         LastQuery = query;
-        return Task.FromResult(Refusal is { } failure ? SagaPage.Failed(failure) : new SagaPage { Items = [SummaryOf("s-1")], Cursor = "next" });
+        return Task.FromResult(
+            Refusal is { } failure
+                ? SagaPage.Failed(failure)
+                : new SagaPage { Items = [SummaryOf("s-1")], Cursor = "next" }
+        );
     }
 
-    public async Task<SagaHistory> HistoryAsync(string id, int from, int limit, TimeSpan wait, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<SagaHistory> HistoryAsync(
+        string id,
+        int from,
+        int limit,
+        TimeSpan wait,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastWait = wait;
         if (Refusal is { } failure)
@@ -98,7 +126,12 @@ internal sealed class FakeSagas : ISagaStore
                 var rows = _rows.Skip(from).Take(limit).ToList();
                 var isComplete = IsComplete && from + rows.Count == _rows.Count;
                 if (rows.Count > 0 || isComplete || wait == TimeSpan.Zero)
-                    return new SagaHistory { Rows = rows, Next = from + rows.Count, IsComplete = isComplete };
+                    return new SagaHistory
+                    {
+                        Rows = rows,
+                        Next = from + rows.Count,
+                        IsComplete = isComplete,
+                    };
             }
 
             Waited.TrySetResult();
@@ -107,22 +140,58 @@ internal sealed class FakeSagas : ISagaStore
     }
 
     public Task<SagaDefinitionAnswer> PutDefinitionAsync(
-        string name, int version, ReadOnlyMemory<byte> definition, IdempotencyStamp? idempotency, TimeSpan timeout, CancellationToken cancellationToken)
+        string name,
+        int version,
+        ReadOnlyMemory<byte> definition,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         (LastDefinition, LastStamp) = (Encoding.UTF8.GetString(definition.Span), idempotency);
-        return Task.FromResult(Refusal is { } failure
-            ? SagaDefinitionAnswer.Failed(failure)
-            : new SagaDefinitionAnswer { Definition = DefinitionOf(name, version), IsNew = !IsRepeated, IsRepeated = IsRepeated });
+        return Task.FromResult(
+            Refusal is { } failure
+                ? SagaDefinitionAnswer.Failed(failure)
+                : new SagaDefinitionAnswer
+                {
+                    Definition = DefinitionOf(name, version),
+                    IsNew = !IsRepeated,
+                    IsRepeated = IsRepeated,
+                }
+        );
     }
 
-    public Task<SagaDefinitionAnswer> FindDefinitionAsync(string name, int version, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Task.FromResult(Refusal is { } failure ? SagaDefinitionAnswer.Failed(failure) : new SagaDefinitionAnswer { Definition = DefinitionOf(name, version) });
+    public Task<SagaDefinitionAnswer> FindDefinitionAsync(
+        string name,
+        int version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        Task.FromResult(
+            Refusal is { } failure
+                ? SagaDefinitionAnswer.Failed(failure)
+                : new SagaDefinitionAnswer { Definition = DefinitionOf(name, version) }
+        );
 
-    public Task<SagaDefinitionPage> ListDefinitionsAsync(string? cursor, int limit, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Task.FromResult(Refusal is { } failure ? SagaDefinitionPage.Failed(failure) : new SagaDefinitionPage { Items = [DefinitionOf("made", 1)] });
+    public Task<SagaDefinitionPage> ListDefinitionsAsync(
+        string? cursor,
+        int limit,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        Task.FromResult(
+            Refusal is { } failure
+                ? SagaDefinitionPage.Failed(failure)
+                : new SagaDefinitionPage { Items = [DefinitionOf("made", 1)] }
+        );
 
     private static StoredSagaDefinition DefinitionOf(string name, int version) =>
-        new(name, version, "00ff", Encoding.UTF8.GetBytes("""{"steps":[{"name":"one","service":"made","action":"do"}],"deadline":"1h"}"""));
+        new(
+            name,
+            version,
+            "00ff",
+            Encoding.UTF8.GetBytes("""{"steps":[{"name":"one","service":"made","action":"do"}],"deadline":"1h"}""")
+        );
 
     private Failure? Refusal
     {
@@ -134,24 +203,39 @@ internal sealed class FakeSagas : ISagaStore
         }
     }
 
-    private SagaSummary SummaryOf(string id) => new()
-    {
-        Id = id,
-        Definition = "made",
-        Version = 1,
-        Status = Status,
-        HasEnded = Status is "completed" or "compensated" or "closedManually",
-        Step = "one",
-        Reason = "because",
-        StartedAt = Began,
-        UpdatedAt = Began.AddSeconds(1),
-    };
+    private SagaSummary SummaryOf(string id) =>
+        new()
+        {
+            Id = id,
+            Definition = "made",
+            Version = 1,
+            Status = Status,
+            HasEnded = Status is "completed" or "compensated" or "closedManually",
+            Step = "one",
+            Reason = "because",
+            StartedAt = Began,
+            UpdatedAt = Began.AddSeconds(1),
+        };
 
     private Task<SagaAnswer> Answer(string id, ReadOnlyMemory<byte> input)
     {
         if (Refusal is { } failure)
             return Task.FromResult(SagaAnswer.Failed(failure));
-        var step = new SagaStepView { Name = "one", Kind = "pivot", Status = "scheduled", Service = "made", Input = input, RetryAt = Began };
-        return Task.FromResult(new SagaAnswer { Saga = new SagaView(SummaryOf(id), input, [step]) { Rows = 2 }, IsRepeated = IsRepeated });
+        var step = new SagaStepView
+        {
+            Name = "one",
+            Kind = "pivot",
+            Status = "scheduled",
+            Service = "made",
+            Input = input,
+            RetryAt = Began,
+        };
+        return Task.FromResult(
+            new SagaAnswer
+            {
+                Saga = new SagaView(SummaryOf(id), input, [step]) { Rows = 2 },
+                IsRepeated = IsRepeated,
+            }
+        );
     }
 }

@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Api.Tests.Fakes;
 
 /// <summary>
-/// A store in memory with versions, conditions, snapshots and pages, for tests of the API alone. Every call is counted, so
-/// that a test can prove that bad input never got here.
+/// A store in memory with versions, conditions, snapshots and pages, for tests of the API alone. Every call is counted,
+/// so that a test can prove that bad input never got here.
 /// </summary>
 internal sealed class FakeStore : IKeyValueStore
 {
@@ -18,7 +18,8 @@ internal sealed class FakeStore : IKeyValueStore
     private Timestamp _clock = Timestamp.FromTime(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private int _calls;
 
-    public FakeStore() => _keyspaces["default"] = new(Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
+    public FakeStore() =>
+        _keyspaces["default"] = new(Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
 
     public int Calls => _calls;
 
@@ -57,7 +58,13 @@ internal sealed class FakeStore : IKeyValueStore
 
     public Timestamp GcThreshold { get; set; }
 
-    public async ValueTask<WriteResult> WriteAsync(string keyspace, KeyWrite write, WriteOptions options, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<WriteResult> WriteAsync(
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastWrite = write;
         LastLevel = options.Level;
@@ -67,15 +74,36 @@ internal sealed class FakeStore : IKeyValueStore
         lock (_lock)
         {
             if (FindRepeated(options.Idempotency, out var mismatch) is { } repeated)
-                return new WriteResult { Version = repeated.Version, Existed = repeated.Existed, ServedBy = Server, Answer = repeated.Answer, IsRepeated = true };
+                return new WriteResult
+                {
+                    Version = repeated.Version,
+                    Existed = repeated.Existed,
+                    ServedBy = Server,
+                    Answer = repeated.Answer,
+                    IsRepeated = true,
+                };
             if (mismatch is not null)
                 return WriteResult.Failed(mismatch);
             var current = Newest(keyspace, write.Key) is { Deleted: false } there ? there.Version : Timestamp.Zero;
             if (!Holds(write.Condition, current))
-                return WriteResult.Failed(Failure.NotApplied(ErrorCode.VersionMismatch, "The condition does not hold.") with { CurrentVersion = current });
+                return WriteResult.Failed(
+                    Failure.NotApplied(ErrorCode.VersionMismatch, "The condition does not hold.") with
+                    {
+                        CurrentVersion = current,
+                    }
+                );
             var version = Apply([(keyspace, write)]);
-            Remember(options.Idempotency, new IdempotencyRecord(version, !current.IsZero, options.Idempotency?.Answer ?? default));
-            return new WriteResult { Version = version, Existed = !current.IsZero, ServedBy = Server, Replicas = Votes };
+            Remember(
+                options.Idempotency,
+                new IdempotencyRecord(version, !current.IsZero, options.Idempotency?.Answer ?? default)
+            );
+            return new WriteResult
+            {
+                Version = version,
+                Existed = !current.IsZero,
+                ServedBy = Server,
+                Replicas = Votes,
+            };
         }
     }
 
@@ -86,13 +114,14 @@ internal sealed class FakeStore : IKeyValueStore
 
     internal bool Has(string keyspace) => _keyspaces.ContainsKey(keyspace);
 
-    internal static bool Holds(WriteCondition condition, Timestamp current) => condition.Kind switch
-    {
-        ConditionKind.None => true,
-        ConditionKind.Exists => !current.IsZero,
-        ConditionKind.NotExists => current.IsZero,
-        _ => current == condition.Version,
-    };
+    internal static bool Holds(WriteCondition condition, Timestamp current) =>
+        condition.Kind switch
+        {
+            ConditionKind.None => true,
+            ConditionKind.Exists => !current.IsZero,
+            ConditionKind.NotExists => current.IsZero,
+            _ => current == condition.Version,
+        };
 
     internal HistoryItem? Newest(string keyspace, ReadOnlyMemory<byte> key) =>
         _keyspaces[keyspace].TryGetValue(key.ToArray(), out var versions) && versions.Count > 0 ? versions[0] : null;
@@ -116,7 +145,10 @@ internal sealed class FakeStore : IKeyValueStore
             if (!_keyspaces[keyspace].TryGetValue(key, out var versions))
                 _keyspaces[keyspace].Add(key, versions = []);
             var expires = write.TimeToLive is { } span ? _clock.Add(span) : Timestamp.Zero;
-            versions.Insert(0, new HistoryItem(_clock, write.Kind == WriteKind.Delete, expires, write.ContentType, write.Value));
+            versions.Insert(
+                0,
+                new HistoryItem(_clock, write.Kind == WriteKind.Delete, expires, write.ContentType, write.Value)
+            );
         }
 
         return _clock;
@@ -125,7 +157,10 @@ internal sealed class FakeStore : IKeyValueStore
     internal IdempotencyRecord? FindRepeated(IdempotencyStamp? stamp, out Failure? mismatch)
     {
         mismatch = null;
-        if (stamp is null || (!_stamps.TryGetValue(stamp.Key, out var there) && !_stamps.TryGetValue(stamp.OtherKey ?? "", out there)))
+        if (
+            stamp is null
+            || (!_stamps.TryGetValue(stamp.Key, out var there) && !_stamps.TryGetValue(stamp.OtherKey ?? "", out there))
+        )
             return null;
         if (there.Hash == stamp.RequestHash)
             return there.Record;
@@ -140,7 +175,13 @@ internal sealed class FakeStore : IKeyValueStore
     }
 
     public async ValueTask<ReadResult> ReadAsync(
-        string keyspace, ReadOnlyMemory<byte> key, Timestamp asOf, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        Timestamp asOf,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastConsistency = consistency;
         if (await EnterAsync(keyspace, timeout, cancellationToken) is { } failure)
@@ -149,8 +190,14 @@ internal sealed class FakeStore : IKeyValueStore
         {
             var at = asOf.IsZero ? _clock : asOf;
             if (at < GcThreshold)
-                return ReadResult.Failed(Failure.NotApplied(ErrorCode.SnapshotTooOld, "Collected.") with { GcThreshold = GcThreshold });
-            return _keyspaces[keyspace].TryGetValue(key.ToArray(), out var versions) && Visible(versions, at) is { } item
+                return ReadResult.Failed(
+                    Failure.NotApplied(ErrorCode.SnapshotTooOld, "Collected.") with
+                    {
+                        GcThreshold = GcThreshold,
+                    }
+                );
+            return
+                _keyspaces[keyspace].TryGetValue(key.ToArray(), out var versions) && Visible(versions, at) is { } item
                 ? new ReadResult
                 {
                     Found = true,
@@ -160,13 +207,24 @@ internal sealed class FakeStore : IKeyValueStore
                     ExpiresAt = item.ExpiresAt,
                     ReadTimestamp = at,
                     ServedBy = Serving.ServedBy,
-                    Staleness = Serving.Staleness
+                    Staleness = Serving.Staleness,
                 }
-                : new ReadResult { ReadTimestamp = at, ServedBy = Serving.ServedBy, Staleness = Serving.Staleness };
+                : new ReadResult
+                {
+                    ReadTimestamp = at,
+                    ServedBy = Serving.ServedBy,
+                    Staleness = Serving.Staleness,
+                };
         }
     }
 
-    public async ValueTask<ScanResult> ScanAsync(string keyspace, ScanQuery query, ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         LastScan = query;
         LastConsistency = consistency;
@@ -179,24 +237,52 @@ internal sealed class FakeStore : IKeyValueStore
                 .Where(row => InBounds(row.Key, query))
                 .Select(row => (row.Key, Item: Visible(row.Value, at)))
                 .Where(row => row.Item is not null)
-                .Select(row => new ScanItem(row.Key, row.Item!.Value.Version, row.Item.Value.ContentType, query.KeysOnly ? default : row.Item.Value.Value) { ExpiresAt = row.Item.Value.ExpiresAt });
+                .Select(row => new ScanItem(
+                    row.Key,
+                    row.Item!.Value.Version,
+                    row.Item.Value.ContentType,
+                    query.KeysOnly ? default : row.Item.Value.Value
+                )
+                {
+                    ExpiresAt = row.Item.Value.ExpiresAt,
+                });
             if (query.Reverse)
                 rows = rows.Reverse();
             var page = rows.Take(query.Limit + 1).ToList();
             var more = page.Count > query.Limit;
-            var resume = !more ? null : query.Reverse ? page[query.Limit - 1].Key.ToArray() : page[query.Limit].Key.ToArray();
-            return new ScanResult { Items = more ? page[..query.Limit] : page, ResumeKey = resume, ReadTimestamp = at, ServedBy = Serving.ServedBy, Staleness = Serving.Staleness };
+            var resume =
+                !more ? null
+                : query.Reverse ? page[query.Limit - 1].Key.ToArray()
+                : page[query.Limit].Key.ToArray();
+            return new ScanResult
+            {
+                Items = more ? page[..query.Limit] : page,
+                ResumeKey = resume,
+                ReadTimestamp = at,
+                ServedBy = Serving.ServedBy,
+                Staleness = Serving.Staleness,
+            };
         }
     }
 
-    public async ValueTask<HistoryResult> HistoryAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<HistoryResult> HistoryAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (await EnterAsync(keyspace, timeout, cancellationToken) is { } failure)
             return HistoryResult.Failed(failure);
         lock (_lock)
         {
             var versions = _keyspaces[keyspace].TryGetValue(key.ToArray(), out var found) ? found.ToArray() : [];
-            return new HistoryResult { Versions = versions, GcThreshold = GcThreshold, ServedBy = Server };
+            return new HistoryResult
+            {
+                Versions = versions,
+                GcThreshold = GcThreshold,
+                ServedBy = Server,
+            };
         }
     }
 
@@ -213,7 +299,10 @@ internal sealed class FakeStore : IKeyValueStore
 
     internal static bool InBounds(byte[] key, ScanQuery query)
     {
-        if (key.AsSpan().SequenceCompareTo(query.Start.Span) < 0 || (query.End is { } end && key.AsSpan().SequenceCompareTo(end.Span) >= 0))
+        if (
+            key.AsSpan().SequenceCompareTo(query.Start.Span) < 0
+            || (query.End is { } end && key.AsSpan().SequenceCompareTo(end.Span) >= 0)
+        )
             return false;
         if (query.ResumeKey is not { } resume)
             return true;
@@ -248,6 +337,8 @@ internal sealed class FakeStore : IKeyValueStore
             return failure;
         }
 
-        return _keyspaces.ContainsKey(keyspace) ? null : Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{keyspace}'.");
+        return _keyspaces.ContainsKey(keyspace)
+            ? null
+            : Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"There is no keyspace '{keyspace}'.");
     }
 }

@@ -38,7 +38,10 @@ public sealed class ConditionTests
     [InlineData(null, "")]
     [InlineData("*", "*")]
     public void Wrong_conditions_of_writes_are_refused(string? ifMatch, string? ifNoneMatch) =>
-        Assert.Equal(ErrorCode.InvalidRequest, Assert.Throws<GrainDbException>(() => Write(ifMatch, ifNoneMatch)).Failure.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            Assert.Throws<GrainDbException>(() => Write(ifMatch, ifNoneMatch)).Failure.Code
+        );
 
     [Fact]
     public void A_repeated_header_is_refused()
@@ -78,7 +81,9 @@ public sealed class ConditionTests
     [InlineData("\"abc")]
     [InlineData("\"a\" \"b\"")]
     public void Malformed_lists_are_refused(string header) =>
-        Assert.Throws<GrainDbException>(() => EntityTags.ReadPrecondition(new HeaderDictionary { ["If-None-Match"] = header }));
+        Assert.Throws<GrainDbException>(() =>
+            EntityTags.ReadPrecondition(new HeaderDictionary { ["If-None-Match"] = header })
+        );
 
     [Fact]
     public void A_version_in_a_batch_needs_no_quotes()

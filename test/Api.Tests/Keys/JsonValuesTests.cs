@@ -40,50 +40,77 @@ public sealed class JsonValuesTests
 
     [Fact]
     public void All_bytes_come_back() =>
-        Gen.Select(Gen.OneOf(Gen.Byte.Array, Gen.String.Select(Encoding.UTF8.GetBytes)),
-            Gen.OneOf(Gen.Const("application/json"), Gen.Const("text/html"), Gen.Const(""))).Sample((bytes, contentType) =>
-    {
-        var item = Write(contentType, bytes);
-        var back = item.TryGetProperty("value", out var text) ? Encoding.UTF8.GetBytes(text.GetString()!)
-            : item.TryGetProperty("value64", out var encoded) ? Base64Url.DecodeFromChars(encoded.GetString())
-            : Encoding.UTF8.GetBytes(item.GetProperty("json").GetRawText());
-        // Line breaks between tokens of a document are the one thing that may change.
-        return back.AsSpan().SequenceEqual(bytes) || item.TryGetProperty("json", out _);
-    });
+        Gen.Select(
+                Gen.OneOf(Gen.Byte.Array, Gen.String.Select(Encoding.UTF8.GetBytes)),
+                Gen.OneOf(Gen.Const("application/json"), Gen.Const("text/html"), Gen.Const(""))
+            )
+            .Sample(
+                (bytes, contentType) =>
+                {
+                    var item = Write(contentType, bytes);
+                    var back =
+                        item.TryGetProperty("value", out var text) ? Encoding.UTF8.GetBytes(text.GetString()!)
+                        : item.TryGetProperty("value64", out var encoded)
+                            ? Base64Url.DecodeFromChars(encoded.GetString())
+                        : Encoding.UTF8.GetBytes(item.GetProperty("json").GetRawText());
+                    // Line breaks between tokens of a document are the one thing that may change.
+                    return back.AsSpan().SequenceEqual(bytes) || item.TryGetProperty("json", out _);
+                }
+            );
 
     [Fact]
-    public void Ascii_is_escaped_as_the_framework_does_it() => Gen.Byte[0, 127].Array[0, 2000].Sample(ascii =>
-    {
-        var expected = Serialize(writer => writer.WriteString("value"u8, ascii));
-        return Serialize(writer => JsonText.Write(writer, "value"u8, ascii)).AsSpan().SequenceEqual(expected);
-    });
+    public void Ascii_is_escaped_as_the_framework_does_it() =>
+        Gen.Byte[0, 127]
+            .Array[0, 2000]
+            .Sample(ascii =>
+            {
+                var expected = Serialize(writer => writer.WriteString("value"u8, ascii));
+                return Serialize(writer => JsonText.Write(writer, "value"u8, ascii)).AsSpan().SequenceEqual(expected);
+            });
 
     [Fact]
-    public void A_timestamp_is_its_text() => Gen.ULong.Sample(value =>
-    {
-        using var document = JsonDocument.Parse(Serialize(writer => JsonValues.WriteTimestamp(writer, "version"u8, new Timestamp(value))));
-        return document.RootElement.GetProperty("version").GetString() == new Timestamp(value).ToString();
-    });
+    public void A_timestamp_is_its_text() =>
+        Gen.ULong.Sample(value =>
+        {
+            using var document = JsonDocument.Parse(
+                Serialize(writer => JsonValues.WriteTimestamp(writer, "version"u8, new Timestamp(value)))
+            );
+            return document.RootElement.GetProperty("version").GetString() == new Timestamp(value).ToString();
+        });
 
     [Fact]
-    public void A_row_never_holds_a_raw_line_break() => Gen.OneOf(Gen.String, Gen.Const("{\n\"a\"\r\n:\n1}\n")).Sample(text =>
-        !Serialize("application/json", Encoding.UTF8.GetBytes(text)).AsSpan().ContainsAny((byte)'\n', (byte)'\r'));
+    public void A_row_never_holds_a_raw_line_break() =>
+        Gen.OneOf(Gen.String, Gen.Const("{\n\"a\"\r\n:\n1}\n"))
+            .Sample(text =>
+                !Serialize("application/json", Encoding.UTF8.GetBytes(text))
+                    .AsSpan()
+                    .ContainsAny((byte)'\n', (byte)'\r')
+            );
 
     [Fact]
-    public void All_keys_come_back() => Gen.Byte.Array[1, 100].Sample(key =>
-    {
-        using var document = JsonDocument.Parse(Serialize(writer => JsonValues.WriteKey(writer, key)));
-        var item = document.RootElement;
-        var back = item.TryGetProperty("key", out var text) ? Encoding.UTF8.GetBytes(text.GetString()!) : Base64Url.DecodeFromChars(item.GetProperty("key64").GetString());
+    public void All_keys_come_back() =>
+        Gen
+            .Byte.Array[1, 100]
+            .Sample(key =>
+            {
+                using var document = JsonDocument.Parse(Serialize(writer => JsonValues.WriteKey(writer, key)));
+                var item = document.RootElement;
+                var back = item.TryGetProperty("key", out var text)
+                    ? Encoding.UTF8.GetBytes(text.GetString()!)
+                    : Base64Url.DecodeFromChars(item.GetProperty("key64").GetString());
 
-        // Text that no path can carry comes in both forms.
-        var hasBoth = System.Text.Unicode.Utf8.IsValid(key) && (Array.IndexOf(key, (byte)0) >= 0 || text.GetString() is "." or "..");
-        return back.AsSpan().SequenceEqual(key) && item.EnumerateObject().Count() == (hasBoth ? 2 : 1);
-    });
+                // Text that no path can carry comes in both forms.
+                var hasBoth =
+                    System.Text.Unicode.Utf8.IsValid(key)
+                    && (Array.IndexOf(key, (byte)0) >= 0 || text.GetString() is "." or "..");
+                return back.AsSpan().SequenceEqual(key) && item.EnumerateObject().Count() == (hasBoth ? 2 : 1);
+            });
 
-    private static JsonElement Write(string contentType, byte[] value) => JsonDocument.Parse(Serialize(contentType, value)).RootElement;
+    private static JsonElement Write(string contentType, byte[] value) =>
+        JsonDocument.Parse(Serialize(contentType, value)).RootElement;
 
-    private static byte[] Serialize(string contentType, byte[] value) => Serialize(writer => JsonValues.WriteValue(writer, contentType, value));
+    private static byte[] Serialize(string contentType, byte[] value) =>
+        Serialize(writer => JsonValues.WriteValue(writer, contentType, value));
 
     private static byte[] Serialize(Action<Utf8JsonWriter> write)
     {

@@ -67,39 +67,64 @@ public sealed class KeyDecoderTests
     }
 
     [Fact]
-    public void Every_text_survives_every_way_of_encoding_it() => Gen.Select(Gen.String[0, 200], Gen.Int).Sample((text, seed) =>
-    {
-        var bytes = Encoding.UTF8.GetBytes(text);
-        var random = new Random(seed);
-        var encoded = new StringBuilder();
-        foreach (var value in bytes)
+    public void Every_text_survives_every_way_of_encoding_it() =>
+        Gen.Select(Gen.String[0, 200], Gen.Int)
+            .Sample(
+                (text, seed) =>
+                {
+                    var bytes = Encoding.UTF8.GetBytes(text);
+                    var random = new Random(seed);
+                    var encoded = new StringBuilder();
+                    foreach (var value in bytes)
+                    {
+                        // Whatever may stand as itself is sometimes escaped anyway, in either case of hex.
+                        var plain = value is > 0x20 and < 0x7F and not (byte)'%' && random.Next(2) == 0;
+                        encoded.Append(
+                            plain ? ((char)value).ToString()
+                            : random.Next(2) == 0 ? $"%{value:X2}"
+                            : $"%{value:x2}"
+                        );
+                    }
+
+                    return KeyDecoder.TryDecodePercent(
+                            encoded.ToString(),
+                            "The key",
+                            plusIsSpace: false,
+                            out var decoded,
+                            out _
+                        ) && decoded.AsSpan().SequenceEqual(bytes);
+                }
+            );
+
+    [Fact]
+    public void Percent_encoded_bytes_decode_exactly_when_they_are_utf8() =>
+        AnyBytes.Sample(bytes =>
         {
-            // Whatever may stand as itself is sometimes escaped anyway, in either case of hex.
-            var plain = value is > 0x20 and < 0x7F and not (byte)'%' && random.Next(2) == 0;
-            encoded.Append(plain ? ((char)value).ToString() : random.Next(2) == 0 ? $"%{value:X2}" : $"%{value:x2}");
-        }
-
-        return KeyDecoder.TryDecodePercent(encoded.ToString(), "The key", plusIsSpace: false, out var decoded, out _) && decoded.AsSpan().SequenceEqual(bytes);
-    });
-
-    [Fact]
-    public void Percent_encoded_bytes_decode_exactly_when_they_are_utf8() => AnyBytes.Sample(bytes =>
-    {
-        var encoded = string.Concat(bytes.Select(value => $"%{value:X2}"));
-        var decoded = KeyDecoder.TryDecodePercent(encoded, "The key", plusIsSpace: false, out var back, out var failure);
-        return decoded
-            ? back.AsSpan().SequenceEqual(bytes) && Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(bytes)).AsSpan().SequenceEqual(bytes)
-            : failure!.Code == ErrorCode.InvalidKey && !System.Text.Unicode.Utf8.IsValid(bytes);
-    });
+            var encoded = string.Concat(bytes.Select(value => $"%{value:X2}"));
+            var decoded = KeyDecoder.TryDecodePercent(
+                encoded,
+                "The key",
+                plusIsSpace: false,
+                out var back,
+                out var failure
+            );
+            return decoded
+                ? back.AsSpan().SequenceEqual(bytes)
+                    && Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(bytes)).AsSpan().SequenceEqual(bytes)
+                : failure!.Code == ErrorCode.InvalidKey && !System.Text.Unicode.Utf8.IsValid(bytes);
+        });
 
     [Fact]
-    public void All_bytes_survive_base64url_padded_or_not() => AnyBytes.Sample(bytes =>
-    {
-        var text = Base64Url.EncodeToString(bytes);
-        var padded = text.PadRight((text.Length + 3) / 4 * 4, '=');
-        return KeyDecoder.TryDecodeBase64(text, "key64", out var plain, out _) && plain.AsSpan().SequenceEqual(bytes)
-            && KeyDecoder.TryDecodeBase64(padded, "key64", out var back, out _) && back.AsSpan().SequenceEqual(bytes);
-    });
+    public void All_bytes_survive_base64url_padded_or_not() =>
+        AnyBytes.Sample(bytes =>
+        {
+            var text = Base64Url.EncodeToString(bytes);
+            var padded = text.PadRight((text.Length + 3) / 4 * 4, '=');
+            return KeyDecoder.TryDecodeBase64(text, "key64", out var plain, out _)
+                && plain.AsSpan().SequenceEqual(bytes)
+                && KeyDecoder.TryDecodeBase64(padded, "key64", out var back, out _)
+                && back.AsSpan().SequenceEqual(bytes);
+        });
 
     [Theory]
     [InlineData("A")]
@@ -119,15 +144,24 @@ public sealed class KeyDecoderTests
     }
 
     [Fact]
-    public void Nothing_throws_on_any_text() => Gen.OneOf(Gen.String, Gen.String["%0123456789abcdefABCDEFgz=-_+/."]).Array[1, 3].Sample(parts =>
-    {
-        var text = string.Concat(parts);
-        foreach (var plusIsSpace in new[] { true, false })
-        {
-            if (KeyDecoder.TryDecodePercent(text, "The key", plusIsSpace, out var bytes, out var failure) == failure is not null || bytes is null == failure is null)
-                return false;
-        }
+    public void Nothing_throws_on_any_text() =>
+        Gen.OneOf(Gen.String, Gen.String["%0123456789abcdefABCDEFgz=-_+/."])
+            .Array[1, 3]
+            .Sample(parts =>
+            {
+                var text = string.Concat(parts);
+                foreach (var plusIsSpace in new[] { true, false })
+                {
+                    if (
+                        KeyDecoder.TryDecodePercent(text, "The key", plusIsSpace, out var bytes, out var failure)
+                            == failure is not null
+                        || bytes is null == failure is null
+                    )
+                        return false;
+                }
 
-        return KeyDecoder.TryDecodeBase64(text, "key64", out var decoded, out var refused) != refused is not null && decoded is null != refused is null;
-    });
+                return KeyDecoder.TryDecodeBase64(text, "key64", out var decoded, out var refused)
+                        != refused is not null
+                    && decoded is null != refused is null;
+            });
 }

@@ -21,7 +21,10 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.Created, created.StatusCode);
         var version = Header(created, KeyHeaders.CommitTimestamp);
         Assert.Equal($"\"{version}\"", created.Headers.ETag!.Tag);
-        Assert.Equal("region=local, range=17, node=node1, role=leader", string.Join(", ", created.Headers.GetValues(KeyHeaders.ServedBy)));
+        Assert.Equal(
+            "region=local, range=17, node=node1, role=leader",
+            string.Join(", ", created.Headers.GetValues(KeyHeaders.ServedBy))
+        );
         Assert.Equal(0, created.Content.Headers.ContentLength);
 
         var replaced = await PutAsync("a", "two");
@@ -32,7 +35,9 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_value_comes_back_as_it_went_and_inert()
     {
-        await PutAsync("a", "<script>alert(1)</script>", request => request.Content!.Headers.ContentType = new("text/html"));
+        await PutAsync("a", "<script>alert(1)</script>", request =>
+            request.Content!.Headers.ContentType = new("text/html")
+        );
         var got = await GetAsync("a");
         Assert.Equal(HttpStatusCode.OK, got.StatusCode);
         Assert.Equal("<script>alert(1)</script>", await TextAsync(got));
@@ -87,11 +92,23 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     public async Task Conditions_reach_the_commit_and_a_mismatch_names_the_version()
     {
         var tag = (await PutAsync("a", "one", request => request.Headers.Add("If-None-Match", "*"))).Headers.ETag!.Tag;
-        var refused = await Problems.AssertIsAsync(await PutAsync("a", "two", request => request.Headers.Add("If-None-Match", "*")), ErrorCode.VersionMismatch);
+        var refused = await Problems.AssertIsAsync(
+            await PutAsync("a", "two", request => request.Headers.Add("If-None-Match", "*")),
+            ErrorCode.VersionMismatch
+        );
         Assert.Equal(tag.Trim('"'), refused.GetProperty("currentVersion").GetString());
-        Assert.Equal(HttpStatusCode.OK, (await PutAsync("a", "two", request => request.Headers.Add("If-Match", tag))).StatusCode);
-        await Problems.AssertIsAsync(await PutAsync("a", "three", request => request.Headers.Add("If-Match", tag)), ErrorCode.VersionMismatch);
-        var absent = await Problems.AssertIsAsync(await SendAsync(HttpMethod.Delete, "/v1/kv/default/b", request => request.Headers.Add("If-Match", "*")), ErrorCode.VersionMismatch);
+        Assert.Equal(
+            HttpStatusCode.OK,
+            (await PutAsync("a", "two", request => request.Headers.Add("If-Match", tag))).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("a", "three", request => request.Headers.Add("If-Match", tag)),
+            ErrorCode.VersionMismatch
+        );
+        var absent = await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Delete, "/v1/kv/default/b", request => request.Headers.Add("If-Match", "*")),
+            ErrorCode.VersionMismatch
+        );
         Assert.Equal(System.Text.Json.JsonValueKind.Null, absent.GetProperty("currentVersion").ValueKind);
     }
 
@@ -103,11 +120,19 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotModified, same.StatusCode);
         Assert.Equal(tag, same.Headers.ETag!.Tag);
         Assert.Empty(await TextAsync(same));
-        Assert.Equal(HttpStatusCode.OK, (await GetAsync("a", request => request.Headers.Add("If-None-Match", "\"0000000000000001\""))).StatusCode);
-        await Problems.AssertIsAsync(await GetAsync("a", request => request.Headers.Add("If-Match", "\"0000000000000001\"")), ErrorCode.VersionMismatch);
+        Assert.Equal(
+            HttpStatusCode.OK,
+            (await GetAsync("a", request => request.Headers.Add("If-None-Match", "\"0000000000000001\""))).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await GetAsync("a", request => request.Headers.Add("If-Match", "\"0000000000000001\"")),
+            ErrorCode.VersionMismatch
+        );
     }
 
-    /// <summary>RFC 9110, 13.2.1: a condition counts where the answer without it would have been a success, and nowhere else.</summary>
+    /// <summary>
+    /// RFC 9110, 13.2.1: a condition counts where the answer without it would have been a success, and nowhere else.
+    /// </summary>
     [Theory]
     [InlineData("GET", true, "If-Match", "*", 200)]
     [InlineData("GET", true, "If-Match", "\"0000000000000001\"", 412)]
@@ -146,11 +171,16 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         await PutAsync("b", "x");
         foreach (var method in new[] { HttpMethod.Get, HttpMethod.Head })
         {
-            Assert.Equal("2026-01-01T01:00:00.000Z", Header(await SendAsync(method, "/v1/kv/default/a"), KeyHeaders.ExpiresAt));
+            Assert.Equal(
+                "2026-01-01T01:00:00.000Z",
+                Header(await SendAsync(method, "/v1/kv/default/a"), KeyHeaders.ExpiresAt)
+            );
             Assert.False((await SendAsync(method, "/v1/kv/default/b")).Headers.Contains(KeyHeaders.ExpiresAt));
         }
 
-        var rows = (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default?keysOnly=true"))).GetProperty("items");
+        var rows = (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default?keysOnly=true"))).GetProperty(
+            "items"
+        );
         Assert.Equal("2026-01-01T01:00:00.000Z", rows[0].GetProperty("expiresAt").GetString());
         Assert.False(rows[1].TryGetProperty("expiresAt", out _));
     }
@@ -169,17 +199,27 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     public async Task A_read_below_the_threshold_is_410_and_names_it()
     {
         _server.Store.GcThreshold = new Timestamp(0x1000);
-        var gone = await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default/a?asOf=0000000000000fff"), ErrorCode.SnapshotTooOld);
+        var gone = await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, "/v1/kv/default/a?asOf=0000000000000fff"),
+            ErrorCode.SnapshotTooOld
+        );
         Assert.Equal("0000000000001000", gone.GetProperty("gcThreshold").GetString());
     }
 
     [Fact]
     public async Task A_time_to_live_reaches_the_store()
     {
-        await SendAsync(HttpMethod.Put, "/v1/kv/default/a?ttl=15m", request => request.Content = new StringContent("x"));
+        await SendAsync(HttpMethod.Put, "/v1/kv/default/a?ttl=15m", request =>
+            request.Content = new StringContent("x")
+        );
         Assert.Equal(TimeSpan.FromMinutes(15), _server.Store.LastWrite!.TimeToLive);
         foreach (var ttl in new[] { "500ms", "4000d", "soon", "" })
-            await Problems.AssertIsAsync(await SendAsync(HttpMethod.Put, $"/v1/kv/default/a?ttl={ttl}", request => request.Content = new StringContent("x")), ErrorCode.InvalidRequest);
+            await Problems.AssertIsAsync(
+                await SendAsync(HttpMethod.Put, $"/v1/kv/default/a?ttl={ttl}", request =>
+                    request.Content = new StringContent("x")
+                ),
+                ErrorCode.InvalidRequest
+            );
     }
 
     [Fact]
@@ -191,22 +231,34 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         Assert.Equal(TimeSpan.FromSeconds(2), _server.Store.LastTimeout);
         var calls = _server.Store.Calls;
         foreach (var timeout in new[] { "0s", "61s", "2", "two" })
-            await Problems.AssertIsAsync(await GetAsync("a", request => request.Headers.Add("GrainDb-Timeout", timeout)), ErrorCode.InvalidRequest);
+            await Problems.AssertIsAsync(
+                await GetAsync("a", request => request.Headers.Add("GrainDb-Timeout", timeout)),
+                ErrorCode.InvalidRequest
+            );
         Assert.Equal(calls, _server.Store.Calls);
     }
 
     [Fact]
     public async Task Promises_that_cannot_be_kept_are_refused()
     {
-        await Problems.AssertIsAsync(await GetAsync("a", request => request.Headers.Add("Idempotency-Key", "1")), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await PutAsync("a", "x", request => request.Headers.Add("GrainDb-Context", "1")), ErrorCode.UnsupportedForFamily);
+        await Problems.AssertIsAsync(
+            await GetAsync("a", request => request.Headers.Add("Idempotency-Key", "1")),
+            ErrorCode.InvalidRequest
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("a", "x", request => request.Headers.Add("GrainDb-Context", "1")),
+            ErrorCode.UnsupportedForFamily
+        );
         Assert.Equal(0, _server.Store.Calls);
     }
 
     [Fact]
     public async Task An_unknown_parameter_is_refused_by_name()
     {
-        var problem = await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default/a?asof=1"), ErrorCode.InvalidRequest);
+        var problem = await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, "/v1/kv/default/a?asof=1"),
+            ErrorCode.InvalidRequest
+        );
         Assert.Contains("'asof'", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Contains("asOf", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
     }
@@ -215,15 +267,31 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     public async Task Arbitrary_bytes_are_a_key_in_key64()
     {
         // 0x00 0xFF 0x2F
-        Assert.Equal(HttpStatusCode.Created, (await SendAsync(HttpMethod.Put, "/v1/kv/default?key64=AP8v", request => request.Content = new StringContent("x"))).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.Created,
+            (
+                await SendAsync(HttpMethod.Put, "/v1/kv/default?key64=AP8v", request =>
+                    request.Content = new StringContent("x")
+                )
+            ).StatusCode
+        );
         Assert.Equal([0x00, 0xFF, 0x2F], _server.Store.LastWrite!.Key.ToArray());
         Assert.Equal("x", await TextAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default?key64=AP8v")));
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Head, "/v1/kv/default?key64=AP8v")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(HttpMethod.Get, "/v1/history/default?key64=AP8v")).StatusCode);
-        Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Delete, "/v1/kv/default?key64=AP8v")).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await SendAsync(HttpMethod.Delete, "/v1/kv/default?key64=AP8v")).StatusCode
+        );
         foreach (var bad in new[] { "", "A", "****" })
-            await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/kv/default?key64={bad}"), ErrorCode.InvalidKey);
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "/v1/kv/default/a?key64=AP8v"), ErrorCode.InvalidKey);
+            await Problems.AssertIsAsync(
+                await SendAsync(HttpMethod.Get, $"/v1/kv/default?key64={bad}"),
+                ErrorCode.InvalidKey
+            );
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, "/v1/kv/default/a?key64=AP8v"),
+            ErrorCode.InvalidKey
+        );
         await Problems.AssertIsAsync(await SendAsync(HttpMethod.Put, "/v1/kv/default"), ErrorCode.InvalidKey);
     }
 
@@ -235,13 +303,25 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "/v1/kv/No%20Name/a"), ErrorCode.KeyspaceNotFound);
         await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "/v1/kv/1x/a"), ErrorCode.KeyspaceNotFound);
         Assert.Equal(calls, _server.Store.Calls);
-        Assert.Equal(HttpStatusCode.Created, (await SendAsync(HttpMethod.Put, "/v1/kv/%64efault/a", request => request.Content = new StringContent("x"))).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.Created,
+            (
+                await SendAsync(HttpMethod.Put, "/v1/kv/%64efault/a", request =>
+                    request.Content = new StringContent("x")
+                )
+            ).StatusCode
+        );
     }
 
     [Fact]
     public async Task System_keyspaces_are_read_only()
     {
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Put, "/v1/kv/system.meta/a", request => request.Content = new StringContent("x")), ErrorCode.Forbidden);
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Put, "/v1/kv/system.meta/a", request =>
+                request.Content = new StringContent("x")
+            ),
+            ErrorCode.Forbidden
+        );
         await Problems.AssertIsAsync(await SendAsync(HttpMethod.Delete, "/v1/kv/system.meta/a"), ErrorCode.Forbidden);
         Assert.Equal(0, _server.Store.Calls);
     }
@@ -250,22 +330,40 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     public async Task The_longest_key_fits_with_every_byte_escaped()
     {
         var longest = string.Concat(Enumerable.Repeat("%41", KeyLimits.MaxKeyBytes));
-        Assert.Equal(HttpStatusCode.Created, (await SendAsync(HttpMethod.Put, $"/v1/kv/default/{longest}", request => request.Content = new StringContent("x"))).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.Created,
+            (
+                await SendAsync(HttpMethod.Put, $"/v1/kv/default/{longest}", request =>
+                    request.Content = new StringContent("x")
+                )
+            ).StatusCode
+        );
         Assert.Equal(KeyLimits.MaxKeyBytes, _server.Store.LastWrite!.Key.Length);
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/kv/default/{longest}A"), ErrorCode.KeyTooLarge);
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, $"/v1/kv/default/{longest}A"),
+            ErrorCode.KeyTooLarge
+        );
     }
 
     [Fact]
     public async Task A_value_above_the_limit_is_413_and_names_it()
     {
         var problem = await Problems.AssertIsAsync(
-            await SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new ByteArrayContent(new byte[KeyLimits.DefaultMaxValueBytes + 1])),
-            ErrorCode.ValueTooLarge);
+            await SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
+                request.Content = new ByteArrayContent(new byte[KeyLimits.DefaultMaxValueBytes + 1])
+            ),
+            ErrorCode.ValueTooLarge
+        );
         Assert.Contains("1048576", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Equal(0, _server.Store.Calls);
         Assert.Equal(
             HttpStatusCode.Created,
-            (await SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new ByteArrayContent(new byte[KeyLimits.DefaultMaxValueBytes]))).StatusCode);
+            (
+                await SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
+                    request.Content = new ByteArrayContent(new byte[KeyLimits.DefaultMaxValueBytes])
+                )
+            ).StatusCode
+        );
         Assert.Equal(KeyLimits.DefaultMaxValueBytes, _server.Store.LastWrite!.Value.Length);
     }
 
@@ -274,7 +372,9 @@ public sealed class KeyRoutesTests : IAsyncLifetime
     {
         await PutAsync("a", "one");
         await SendAsync(HttpMethod.Delete, "/v1/kv/default/a");
-        await SendAsync(HttpMethod.Put, "/v1/kv/default/a?ttl=1h", request => request.Content = new StringContent("{\"n\":1}", Encoding.UTF8, "application/json"));
+        await SendAsync(HttpMethod.Put, "/v1/kv/default/a?ttl=1h", request =>
+            request.Content = new StringContent("{\"n\":1}", Encoding.UTF8, "application/json")
+        );
         var response = await SendAsync(HttpMethod.Get, "/v1/history/default/a");
         Assert.Equal("application/json", response.Content.Headers.ContentType!.MediaType);
         var versions = (await JsonAsync(response)).GetProperty("versions");
@@ -284,8 +384,19 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         Assert.True(versions[1].GetProperty("deleted").GetBoolean());
         Assert.False(versions[1].TryGetProperty("value", out _));
         Assert.Equal("one", versions[2].GetProperty("value").GetString());
-        Assert.Equal(0, (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/none"))).GetProperty("versions").GetArrayLength());
-        Assert.Equal(16, (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/none"))).GetProperty("gcThreshold").GetString()!.Length);
+        Assert.Equal(
+            0,
+            (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/none")))
+                .GetProperty("versions")
+                .GetArrayLength()
+        );
+        Assert.Equal(
+            16,
+            (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/none")))
+                .GetProperty("gcThreshold")
+                .GetString()!
+                .Length
+        );
     }
 
     [Fact]
@@ -298,35 +409,60 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         do
         {
             var page = await JsonAsync(await SendAsync(HttpMethod.Get, $"/v1/history/default/a?limit=2{cursor}"));
-            values.AddRange(page.GetProperty("versions").EnumerateArray().Select(version => version.GetProperty("value").GetString()!));
+            values.AddRange(
+                page.GetProperty("versions")
+                    .EnumerateArray()
+                    .Select(version => version.GetProperty("value").GetString()!)
+            );
             cursor = page.TryGetProperty("cursor", out var next) ? $"&cursor={next.GetString()}" : "";
-        }
-        while (cursor.Length > 0);
+        } while (cursor.Length > 0);
         Assert.Equal(["1", "2", "3", "4", "5"], values);
 
-        var first = (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/a?limit=1"))).GetProperty("cursor").GetString();
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/history/default/b?cursor={first}"), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/kv/default?start=a&limit=1&cursor={first}"), ErrorCode.InvalidRequest);
+        var first = (await JsonAsync(await SendAsync(HttpMethod.Get, "/v1/history/default/a?limit=1")))
+            .GetProperty("cursor")
+            .GetString();
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, $"/v1/history/default/b?cursor={first}"),
+            ErrorCode.InvalidRequest
+        );
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, $"/v1/kv/default?start=a&limit=1&cursor={first}"),
+            ErrorCode.InvalidRequest
+        );
         foreach (var wrong in new[] { "cursor=x", "limit=0", "limit=1001" })
-            await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/history/default/a?{wrong}"), ErrorCode.InvalidRequest);
+            await Problems.AssertIsAsync(
+                await SendAsync(HttpMethod.Get, $"/v1/history/default/a?{wrong}"),
+                ErrorCode.InvalidRequest
+            );
         _server.Store.NextFailure = Failure.NotApplied(ErrorCode.KeyspaceNotFound, "deleted");
-        await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, $"/v1/history/default/a?cursor={first}"), ErrorCode.SnapshotTooOld);
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Get, $"/v1/history/default/a?cursor={first}"),
+            ErrorCode.SnapshotTooOld
+        );
     }
 
-    private static string Header(HttpResponseMessage response, string name) => response.Headers.GetValues(name).Single();
+    private static string Header(HttpResponseMessage response, string name) =>
+        response.Headers.GetValues(name).Single();
 
-    private static Task<string> TextAsync(HttpResponseMessage response) => response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+    private static Task<string> TextAsync(HttpResponseMessage response) =>
+        response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
     private static async Task<System.Text.Json.JsonElement> JsonAsync(HttpResponseMessage response) =>
         System.Text.Json.JsonDocument.Parse(await TextAsync(response)).RootElement;
 
-    private Task<HttpResponseMessage> GetAsync(string key, Action<HttpRequestMessage>? with = null) => SendAsync(HttpMethod.Get, $"/v1/kv/default/{key}", with);
+    private Task<HttpResponseMessage> GetAsync(string key, Action<HttpRequestMessage>? with = null) =>
+        SendAsync(HttpMethod.Get, $"/v1/kv/default/{key}", with);
 
-    private Task<HttpResponseMessage> PutAsync(string key, string value, Action<HttpRequestMessage>? with = null) => SendAsync(HttpMethod.Put, $"/v1/kv/default/{key}", request =>
-    {
-        request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(value));
-        with?.Invoke(request);
-    });
+    private Task<HttpResponseMessage> PutAsync(string key, string value, Action<HttpRequestMessage>? with = null) =>
+        SendAsync(HttpMethod.Put, $"/v1/kv/default/{key}", request =>
+        {
+            request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(value));
+            with?.Invoke(request);
+        });
 
-    private Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, Action<HttpRequestMessage>? with = null) => _server.SendAsync(method, path, with);
+    private Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        string path,
+        Action<HttpRequestMessage>? with = null
+    ) => _server.SendAsync(method, path, with);
 }

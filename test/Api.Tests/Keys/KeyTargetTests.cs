@@ -62,12 +62,15 @@ public sealed class KeyTargetTests
     [InlineData("/v1/kv/o/.hidden", true)]
     [InlineData("/v1/kv/o/a%2E", true)]
     [InlineData("/v1/kv/o//a", true)]
-    public void What_the_server_would_change_is_rewritten_before_routing(string path, bool rewrite) => Assert.Equal(rewrite, KeyTarget.NeedsRewrite(path));
+    public void What_the_server_would_change_is_rewritten_before_routing(string path, bool rewrite) =>
+        Assert.Equal(rewrite, KeyTarget.NeedsRewrite(path));
 
     [Fact]
-    public void No_target_throws() => Gen.String["/v1kvhistory:?%.#*@ \u00e9"].Sample(target =>
-    {
-        _ = KeyTarget.TryParse(target, out var parsed);
-        return parsed.Key.Length <= target.Length && RawTarget.Parse(target).Query.Length <= target.Length;
-    });
+    public void No_target_throws() =>
+        Gen.String["/v1kvhistory:?%.#*@ \u00e9"]
+            .Sample(target =>
+            {
+                _ = KeyTarget.TryParse(target, out var parsed);
+                return parsed.Key.Length <= target.Length && RawTarget.Parse(target).Query.Length <= target.Length;
+            });
 }

@@ -7,23 +7,40 @@ namespace GrainDb.Api.Tests.Keys;
 
 public sealed class ScanCursorTests
 {
-    private static readonly ScanQuery Query = new("a"u8.ToArray(), new ReadOnlyMemory<byte>("b"u8.ToArray()), Timestamp.Zero, 10, Reverse: false, KeysOnly: false, ResumeKey: null);
+    private static readonly ScanQuery Query = new(
+        "a"u8.ToArray(),
+        new ReadOnlyMemory<byte>("b"u8.ToArray()),
+        Timestamp.Zero,
+        10,
+        Reverse: false,
+        KeysOnly: false,
+        ResumeKey: null
+    );
 
-    private static readonly Gen<ScanCursor> Cursors =
-        Gen.Select(Gen.ULong, Gen.ULong, Gen.Byte.Array[0, 4104], (hash, time, key) => new ScanCursor(hash, new Timestamp(Math.Max(1, time)), key));
+    private static readonly Gen<ScanCursor> Cursors = Gen.Select(
+        Gen.ULong,
+        Gen.ULong,
+        Gen.Byte.Array[0, 4104],
+        (hash, time, key) => new ScanCursor(hash, new Timestamp(Math.Max(1, time)), key)
+    );
 
     [Fact]
-    public void A_cursor_comes_back_as_it_went() => Cursors.Sample(cursor => ScanCursor.Parse(cursor.Format(), cursor.QueryHash).Equals(cursor));
+    public void A_cursor_comes_back_as_it_went() =>
+        Cursors.Sample(cursor => ScanCursor.Parse(cursor.Format(), cursor.QueryHash).Equals(cursor));
 
     [Fact]
-    public void A_cursor_with_any_character_changed_is_refused() => Gen.Select(Cursors, Gen.Int[0, int.MaxValue], Gen.Char["ABCabc019-_=+/ \u00e9"]).Sample((cursor, at, character) =>
-    {
-        var text = new StringBuilder(cursor.Format());
-        if (text[at % text.Length] == character)
-            return true;
-        text[at % text.Length] = character;
-        return Refuses(() => ScanCursor.Parse(text.ToString(), cursor.QueryHash));
-    });
+    public void A_cursor_with_any_character_changed_is_refused() =>
+        Gen.Select(Cursors, Gen.Int[0, int.MaxValue], Gen.Char["ABCabc019-_=+/ \u00e9"])
+            .Sample(
+                (cursor, at, character) =>
+                {
+                    var text = new StringBuilder(cursor.Format());
+                    if (text[at % text.Length] == character)
+                        return true;
+                    text[at % text.Length] = character;
+                    return Refuses(() => ScanCursor.Parse(text.ToString(), cursor.QueryHash));
+                }
+            );
 
     [Fact]
     public void No_text_is_taken_for_a_cursor() => Gen.String.Sample(text => Refuses(() => ScanCursor.Parse(text, 0)));
@@ -34,14 +51,39 @@ public sealed class ScanCursorTests
         var hash = ScanCursor.Hash("orders", Query);
         ScanQuery[] others =
         [
-            Query with { Start = "ab"u8.ToArray() },
-            Query with { Start = ReadOnlyMemory<byte>.Empty },
-            Query with { End = new ReadOnlyMemory<byte>("c"u8.ToArray()) },
-            Query with { End = null },
-            Query with { Start = "ab"u8.ToArray(), End = new ReadOnlyMemory<byte>([]) },
-            Query with { Reverse = true },
-            Query with { KeysOnly = true },
-            Query with { AsOf = new Timestamp(1) },
+            Query with
+            {
+                Start = "ab"u8.ToArray(),
+            },
+            Query with
+            {
+                Start = ReadOnlyMemory<byte>.Empty,
+            },
+            Query with
+            {
+                End = new ReadOnlyMemory<byte>("c"u8.ToArray()),
+            },
+            Query with
+            {
+                End = null,
+            },
+            Query with
+            {
+                Start = "ab"u8.ToArray(),
+                End = new ReadOnlyMemory<byte>([]),
+            },
+            Query with
+            {
+                Reverse = true,
+            },
+            Query with
+            {
+                KeysOnly = true,
+            },
+            Query with
+            {
+                AsOf = new Timestamp(1),
+            },
         ];
         Assert.DoesNotContain(hash, others.Select(other => ScanCursor.Hash("orders", other)));
         Assert.Equal(others.Length, others.Select(other => ScanCursor.Hash("orders", other)).Distinct().Count());

@@ -46,7 +46,8 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     [InlineData("?prefix=a/&reverse=true", "a/3 a/2 a/1")]
     [InlineData("?prefix=none", "")]
     [InlineData("?prefix64=_w", "")]
-    public async Task Bounds(string query, string keys) => Assert.Equal(keys, string.Join(' ', KeysOf(await ScanAsync(query))));
+    public async Task Bounds(string query, string keys) =>
+        Assert.Equal(keys, string.Join(' ', KeysOf(await ScanAsync(query))));
 
     [Theory]
     [InlineData("")]
@@ -93,9 +94,21 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     {
         var cursor = (await ScanAsync("?limit=2&prefix=a/")).GetProperty("cursor").GetString();
         var calls = _server.Store.Calls;
-        foreach (var query in new[] { $"?cursor={cursor}", $"?prefix=b/&cursor={cursor}", $"?prefix=a/&reverse=true&cursor={cursor}",
-            $"?prefix=a/&keysOnly=true&cursor={cursor}", "?cursor=abc", "?cursor=" })
-            await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default{query}"), ErrorCode.InvalidRequest);
+        foreach (
+            var query in new[]
+            {
+                $"?cursor={cursor}",
+                $"?prefix=b/&cursor={cursor}",
+                $"?prefix=a/&reverse=true&cursor={cursor}",
+                $"?prefix=a/&keysOnly=true&cursor={cursor}",
+                "?cursor=abc",
+                "?cursor=",
+            }
+        )
+            await Problems.AssertIsAsync(
+                await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default{query}"),
+                ErrorCode.InvalidRequest
+            );
         Assert.Equal(calls, _server.Store.Calls);
         Assert.Equal(["a/3"], KeysOf(await ScanAsync($"?prefix=a/&limit=50&cursor={cursor}")));
     }
@@ -104,7 +117,13 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     public async Task A_cursor_whose_keyspace_is_gone_is_410_and_a_scan_of_it_404()
     {
         var cursor = (await ScanAsync("?limit=2")).GetProperty("cursor").GetString();
-        foreach (var (query, code) in new[] { ($"?cursor={cursor}", ErrorCode.SnapshotTooOld), ("", ErrorCode.KeyspaceNotFound) })
+        foreach (
+            var (query, code) in new[]
+            {
+                ($"?cursor={cursor}", ErrorCode.SnapshotTooOld),
+                ("", ErrorCode.KeyspaceNotFound),
+            }
+        )
         {
             _server.Store.NextFailure = Failure.NotApplied(ErrorCode.KeyspaceNotFound, "deleted");
             await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default{query}"), code);
@@ -123,11 +142,19 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     {
         var bytes = Encoding.UTF8.GetBytes(key);
         await PutAsync(bytes, "value"u8.ToArray(), "text/plain");
-        var row = (await ScanAsync("")).GetProperty("items").EnumerateArray().Single(row => row.GetProperty("key").GetString() == key);
+        var row = (await ScanAsync(""))
+            .GetProperty("items")
+            .EnumerateArray()
+            .Single(row => row.GetProperty("key").GetString() == key);
 
         Assert.Equal(needsBytes, row.TryGetProperty("key64", out var key64));
         if (needsBytes)
-            Assert.Equal("value", await (await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?key64={key64.GetString()}")).Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+            Assert.Equal(
+                "value",
+                await (
+                    await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?key64={key64.GetString()}")
+                ).Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+            );
     }
 
     [Theory]
@@ -145,16 +172,31 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     public async Task Wrong_queries_never_reach_the_store(string query)
     {
         var calls = _server.Store.Calls;
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default{query}"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default{query}"),
+            ErrorCode.InvalidRequest
+        );
         Assert.Equal(calls, _server.Store.Calls);
     }
 
     [Fact]
     public async Task Wrong_bounds_are_wrong_keys()
     {
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=%FF"), ErrorCode.InvalidKey);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?start64=*"), ErrorCode.InvalidKey);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?prefix={new string('a', KeyLimits.MaxKeyBytes + 1)}"), ErrorCode.KeyTooLarge);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=%FF"),
+            ErrorCode.InvalidKey
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?start64=*"),
+            ErrorCode.InvalidKey
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(
+                HttpMethod.Get,
+                $"/v1/kv/default?prefix={new string('a', KeyLimits.MaxKeyBytes + 1)}"
+            ),
+            ErrorCode.KeyTooLarge
+        );
         await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/"), ErrorCode.InvalidKey);
     }
 
@@ -183,7 +225,9 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     public async Task Ndjson_is_one_item_per_line_and_the_cursor_in_a_header()
     {
         await PutAsync("a/0"u8.ToArray(), "{\n}"u8.ToArray(), "application/json");
-        var response = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=a/&limit=3", request => request.Headers.Add("Accept", "application/x-ndjson"));
+        var response = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=a/&limit=3", request =>
+            request.Headers.Add("Accept", "application/x-ndjson")
+        );
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType!.MediaType);
         var text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
@@ -202,17 +246,30 @@ public sealed class ScanRoutesTests : IAsyncLifetime
         for (var i = 0; i < 200; i++)
             await PutAsync(Encoding.UTF8.GetBytes($"large/{i:d3}"), value, "text/plain");
         Assert.Equal(200, (await ScanAsync("?prefix=large/&limit=1000")).GetProperty("items").GetArrayLength());
-        var lines = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=large/&limit=1000", request => request.Headers.Add("Accept", "application/x-ndjson"));
-        Assert.Equal(200, (await lines.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).Count(character => character == '\n'));
+        var lines = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=large/&limit=1000", request =>
+            request.Headers.Add("Accept", "application/x-ndjson")
+        );
+        Assert.Equal(
+            200,
+            (await lines.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).Count(character =>
+                character == '\n'
+            )
+        );
     }
 
-    private static List<string?> KeysOf(JsonElement page) => [.. page.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())];
+    private static List<string?> KeysOf(JsonElement page) =>
+        [.. page.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())];
 
     private Task<JsonElement> ScanAsync(string query) => _server.GetJsonAsync($"/v1/kv/default{query}");
 
     private async Task PutAsync(byte[] key, byte[] value, string contentType) =>
-        await _server.Store.WriteAsync("default", new KeyWrite(key, WriteKind.Put, value, contentType, WriteCondition.None, null),
-            new WriteOptions(WriteLevel.Quorum, null), TimeSpan.FromSeconds(1), CancellationToken.None);
+        await _server.Store.WriteAsync(
+            "default",
+            new KeyWrite(key, WriteKind.Put, value, contentType, WriteCondition.None, null),
+            new WriteOptions(WriteLevel.Quorum, null),
+            TimeSpan.FromSeconds(1),
+            CancellationToken.None
+        );
 
     [Theory]
     [InlineData("application/x-ndjson;q=0, application/json", "application/json")]
@@ -221,7 +278,9 @@ public sealed class ScanRoutesTests : IAsyncLifetime
     [InlineData("not a media type", "application/json")]
     public async Task The_form_follows_what_is_accepted_most(string accept, string expected)
     {
-        var response = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=a/&limit=3", request => request.Headers.TryAddWithoutValidation("Accept", accept));
+        var response = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default?prefix=a/&limit=3", request =>
+            request.Headers.TryAddWithoutValidation("Accept", accept)
+        );
         Assert.Equal(expected, response.Content.Headers.ContentType!.MediaType);
     }
 }

@@ -10,17 +10,22 @@ public sealed class TokenTests
     private static readonly DateTimeOffset Now = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void A_session_comes_back_as_it_went() => Gen.ULong.Sample(value => SessionToken.Parse(SessionToken.Format(new Timestamp(value))).Value == value);
+    public void A_session_comes_back_as_it_went() =>
+        Gen.ULong.Sample(value => SessionToken.Parse(SessionToken.Format(new Timestamp(value))).Value == value);
 
     [Fact]
-    public void A_damaged_session_is_refused() => Gen.Select(Gen.ULong, Gen.Int[0, 15], Gen.Char["ABCDabcd0129-_"]).Sample((value, at, character) =>
-    {
-        var text = new StringBuilder(SessionToken.Format(new Timestamp(value)));
-        if (text[at] == character)
-            return true;
-        text[at] = character;
-        return Refused(text.ToString());
-    });
+    public void A_damaged_session_is_refused() =>
+        Gen.Select(Gen.ULong, Gen.Int[0, 15], Gen.Char["ABCDabcd0129-_"])
+            .Sample(
+                (value, at, character) =>
+                {
+                    var text = new StringBuilder(SessionToken.Format(new Timestamp(value)));
+                    if (text[at] == character)
+                        return true;
+                    text[at] = character;
+                    return Refused(text.ToString());
+                }
+            );
 
     [Fact]
     public void No_text_is_taken_for_a_session() => Gen.String.Sample(Refused);
@@ -35,12 +40,16 @@ public sealed class TokenTests
     [InlineData("2026-05-01 11:59:59.123Z")]
     public void A_time_means_the_end_of_its_millisecond(string text)
     {
-        var expected = Timestamp.FromParts(new DateTimeOffset(2026, 5, 1, 11, 59, 59, 123, TimeSpan.Zero).ToUnixTimeMilliseconds(), ushort.MaxValue);
+        var expected = Timestamp.FromParts(
+            new DateTimeOffset(2026, 5, 1, 11, 59, 59, 123, TimeSpan.Zero).ToUnixTimeMilliseconds(),
+            ushort.MaxValue
+        );
         Assert.Equal(expected, AsOf.Parse(text, new FixedTime(Now)));
     }
 
     [Fact]
-    public void A_timestamp_means_itself() => Assert.Equal(new Timestamp(0x0199000000000001), AsOf.Parse("0199000000000001", new FixedTime(Now)));
+    public void A_timestamp_means_itself() =>
+        Assert.Equal(new Timestamp(0x0199000000000001), AsOf.Parse("0199000000000001", new FixedTime(Now)));
 
     [Fact]
     public void Nothing_means_now() => Assert.True(AsOf.Parse(null, new FixedTime(Now)).IsZero);
@@ -59,7 +68,10 @@ public sealed class TokenTests
     [InlineData("9999-12-31T23:59:59Z")]
     [InlineData("yesterday")]
     public void Other_times_are_refused(string text) =>
-        Assert.Equal(ErrorCode.InvalidRequest, Assert.Throws<GrainDbException>(() => AsOf.Parse(text, new FixedTime(Now))).Failure.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            Assert.Throws<GrainDbException>(() => AsOf.Parse(text, new FixedTime(Now))).Failure.Code
+        );
 
     [Theory]
     [InlineData("application/json")]

@@ -18,7 +18,9 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     [Fact]
     public async Task Creating_is_201_then_200_then_409()
     {
-        const string Body = """{"family":"strong","partitioning":"hash","partitions":8,"replicationFactor":1,"retention":"2h","defaultIsolation":"serializable"}""";
+        const string Body =
+            """{"family":"strong","partitioning":"hash","partitions":8,"replicationFactor":1"""
+            + ""","retention":"2h","defaultIsolation":"serializable"}""";
         var created = await PutAsync("orders", Body);
         Assert.Equal(HttpStatusCode.Created, created.StatusCode);
         Assert.Equal("/v1/keyspaces/orders", created.Headers.Location!.ToString());
@@ -31,8 +33,14 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
         Assert.Equal("2h", view.GetProperty("retention").GetString());
         Assert.Equal("serializable", view.GetProperty("defaultIsolation").GetString());
         Assert.Equal(HttpStatusCode.OK, (await PutAsync("orders", Body)).StatusCode);
-        await Problems.AssertIsAsync(await PutAsync("orders", """{"partitioning":"hash","partitions":9}"""), ErrorCode.KeyspaceExists);
-        await Problems.AssertIsAsync(await PutAsync("orders", Body.Replace("serializable", "snapshot", StringComparison.Ordinal)), ErrorCode.KeyspaceExists);
+        await Problems.AssertIsAsync(
+            await PutAsync("orders", """{"partitioning":"hash","partitions":9}"""),
+            ErrorCode.KeyspaceExists
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("orders", Body.Replace("serializable", "snapshot", StringComparison.Ordinal)),
+            ErrorCode.KeyspaceExists
+        );
     }
 
     [Fact]
@@ -77,7 +85,10 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     [InlineData("""{"retention":"1s"}""", "retention is '1s'; it must be from 1m to 365d")]
     [InlineData("""{"retention":"long"}""", "retention is 'long'")]
     [InlineData("""{"retention":60}""", "a string is expected")]
-    [InlineData("""{"family":"eventual","conflict":"newest"}""", "conflict is 'newest'; it must be siblings, lww, crdt:counter")]
+    [InlineData(
+        """{"family":"eventual","conflict":"newest"}""",
+        "conflict is 'newest'; it must be siblings, lww, crdt:counter"
+    )]
     [InlineData("""{"family":"eventual","partitions":4097}""", "partitions is 4097")]
     [InlineData("""{"family":"eventual","partitioning":"modulo"}""", "partitioning is 'modulo'")]
     [InlineData("""{"family":"causal"}""", "family is 'causal'; it must be strong or eventual")]
@@ -105,16 +116,25 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     public async Task Empty_and_overlong_split_keys_are_wrong_keys()
     {
         await Problems.AssertIsAsync(await PutAsync("orders", """{"splitKeys":[""]}"""), ErrorCode.InvalidKey);
-        await Problems.AssertIsAsync(await PutAsync("orders", $$"""{"splitKeys":["{{new string('a', 4097)}}"]}"""), ErrorCode.KeyTooLarge);
+        await Problems.AssertIsAsync(
+            await PutAsync("orders", $$"""{"splitKeys":["{{new string('a', 4097)}}"]}"""),
+            ErrorCode.KeyTooLarge
+        );
     }
 
     [Theory]
     [InlineData("""{"conflict":"lww"}""", "conflict needs family eventual")]
     [InlineData("""{"family":"strong","sloppy":false}""", "sloppy needs family eventual")]
-    [InlineData("""{"family":"eventual","partitioning":"range"}""", "Family eventual does not support partitioning range")]
+    [InlineData(
+        """{"family":"eventual","partitioning":"range"}""",
+        "Family eventual does not support partitioning range"
+    )]
     [InlineData("""{"family":"eventual","splitKeys":["a"]}""", "Family eventual does not support splitKeys")]
     [InlineData("""{"family":"eventual","retention":"1h"}""", "Family eventual does not support retention")]
-    [InlineData("""{"family":"eventual","defaultIsolation":"snapshot"}""", "Family eventual does not support defaultIsolation")]
+    [InlineData(
+        """{"family":"eventual","defaultIsolation":"snapshot"}""",
+        "Family eventual does not support defaultIsolation"
+    )]
     public async Task What_a_family_does_not_have_is_said(string body, string why)
     {
         var problem = await Problems.AssertIsAsync(await PutAsync("orders", body), ErrorCode.UnsupportedForFamily);
@@ -124,13 +144,28 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
 
     [Theory]
     [InlineData("""{"family":"eventual"}""", 32, ConflictPolicy.Siblings, false, "siblings")]
-    [InlineData("""{"family":"eventual","partitions":4,"conflict":"crdt:counter","sloppy":true}""", 4, ConflictPolicy.Counter, true, "crdt:counter")]
-    public async Task An_eventual_keyspace_is_what_was_asked_for(string body, int partitions, ConflictPolicy policy, bool sloppy, string conflict)
+    [InlineData(
+        """{"family":"eventual","partitions":4,"conflict":"crdt:counter","sloppy":true}""",
+        4,
+        ConflictPolicy.Counter,
+        true,
+        "crdt:counter"
+    )]
+    public async Task An_eventual_keyspace_is_what_was_asked_for(
+        string body,
+        int partitions,
+        ConflictPolicy policy,
+        bool sloppy,
+        string conflict
+    )
     {
         var response = await PutAsync("clicks", body);
         Assert.Equal(HttpStatusCode.Created, response.StatusCode);
         var created = _server.Catalog.LastCreated!;
-        Assert.Equal((KeyspaceFamily.Eventual, KeyspacePartitioning.Hash, partitions, policy, sloppy), (created.Family, created.Partitioning, created.Partitions, created.Conflict, created.Sloppy));
+        Assert.Equal(
+            (KeyspaceFamily.Eventual, KeyspacePartitioning.Hash, partitions, policy, sloppy),
+            (created.Family, created.Partitioning, created.Partitions, created.Conflict, created.Sloppy)
+        );
         var view = await ApiServer.ReadJsonAsync(response);
         Assert.Equal("eventual", view.GetProperty("family").GetString());
         Assert.Equal(conflict, view.GetProperty("conflict").GetString());
@@ -140,7 +175,10 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
 
     [Fact]
     public async Task An_eventual_keyspace_has_no_retention_to_change() =>
-        await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/cache", """{"retention":"7d"}"""), ErrorCode.UnsupportedForFamily);
+        await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/cache", """{"retention":"7d"}"""),
+            ErrorCode.UnsupportedForFamily
+        );
 
     [Theory]
     [InlineData("Orders")]
@@ -151,7 +189,10 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     public async Task Wrong_names(string name)
     {
         await Problems.AssertIsAsync(await PutAsync(name, "{}"), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/keyspaces/{name}"), ErrorCode.KeyspaceNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/keyspaces/{name}"),
+            ErrorCode.KeyspaceNotFound
+        );
         Assert.Equal(0, _server.Catalog.Calls);
     }
 
@@ -161,18 +202,33 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
         Assert.True((await _server.GetJsonAsync("/v1/keyspaces/system.meta")).GetProperty("system").GetBoolean());
         var calls = _server.Catalog.Calls;
         await Problems.AssertIsAsync(await PutAsync("system.mine", "{}"), ErrorCode.Forbidden);
-        await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/system.meta", """{"retention":"2h"}"""), ErrorCode.Forbidden);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/system.meta?confirm=system.meta"), ErrorCode.Forbidden);
+        await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/system.meta", """{"retention":"2h"}"""),
+            ErrorCode.Forbidden
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/system.meta?confirm=system.meta"),
+            ErrorCode.Forbidden
+        );
         Assert.Equal(calls, _server.Catalog.Calls);
     }
 
     [Fact]
     public async Task All_are_listed_by_name()
     {
-        var names = (await _server.GetJsonAsync("/v1/keyspaces")).GetProperty("keyspaces").EnumerateArray().Select(keyspace => keyspace.GetProperty("name").GetString());
+        var names = (await _server.GetJsonAsync("/v1/keyspaces"))
+            .GetProperty("keyspaces")
+            .EnumerateArray()
+            .Select(keyspace => keyspace.GetProperty("name").GetString());
         Assert.Equal(["default", "system.meta"], names);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces/none"), ErrorCode.KeyspaceNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces?x=1"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces/none"),
+            ErrorCode.KeyspaceNotFound
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/keyspaces?x=1"),
+            ErrorCode.InvalidRequest
+        );
     }
 
     [Fact]
@@ -180,12 +236,38 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     {
         var changed = await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/default", """{"retention":"7d"}""");
         Assert.Equal("7d", (await ApiServer.ReadJsonAsync(changed)).GetProperty("retention").GetString());
-        var stricter = await ApiServer.ReadJsonAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/default", """{"defaultIsolation":"serializable"}"""));
-        Assert.Equal(("serializable", "7d"), (stricter.GetProperty("defaultIsolation").GetString(), stricter.GetProperty("retention").GetString()));
-        foreach (var body in new[] { """{"partitions":2}""", """{"retention":"7d","splitKeys":[]}""", "{}", """{"retention":"0s"}""" })
-            await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/default", body), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Patch, "/v1/keyspaces/default"), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/none", """{"retention":"7d"}"""), ErrorCode.KeyspaceNotFound);
+        var stricter = await ApiServer.ReadJsonAsync(
+            await _server.SendJsonAsync(
+                HttpMethod.Patch,
+                "/v1/keyspaces/default",
+                """{"defaultIsolation":"serializable"}"""
+            )
+        );
+        Assert.Equal(
+            ("serializable", "7d"),
+            (stricter.GetProperty("defaultIsolation").GetString(), stricter.GetProperty("retention").GetString())
+        );
+        foreach (
+            var body in new[]
+            {
+                """{"partitions":2}""",
+                """{"retention":"7d","splitKeys":[]}""",
+                "{}",
+                """{"retention":"0s"}""",
+            }
+        )
+            await Problems.AssertIsAsync(
+                await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/default", body),
+                ErrorCode.InvalidRequest
+            );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Patch, "/v1/keyspaces/default"),
+            ErrorCode.InvalidRequest
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/none", """{"retention":"7d"}"""),
+            ErrorCode.KeyspaceNotFound
+        );
     }
 
     [Fact]
@@ -193,12 +275,25 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     {
         await PutAsync("orders", "{}");
         var calls = _server.Catalog.Calls;
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders"), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=order"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders"),
+            ErrorCode.InvalidRequest
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=order"),
+            ErrorCode.InvalidRequest
+        );
         Assert.Equal(calls, _server.Catalog.Calls);
-        Assert.Equal(HttpStatusCode.NoContent, (await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=orders")).StatusCode);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=orders"), ErrorCode.KeyspaceNotFound);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=orders")).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/orders?confirm=orders"),
+            ErrorCode.KeyspaceNotFound
+        );
     }
 
-    private Task<HttpResponseMessage> PutAsync(string name, string body) => _server.SendJsonAsync(HttpMethod.Put, $"/v1/keyspaces/{name}", body);
+    private Task<HttpResponseMessage> PutAsync(string name, string body) =>
+        _server.SendJsonAsync(HttpMethod.Put, $"/v1/keyspaces/{name}", body);
 }

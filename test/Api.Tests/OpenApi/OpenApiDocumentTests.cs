@@ -18,14 +18,20 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
 {
     private const string WriteVariable = "GRAINDB_WRITE_OPENAPI";
 
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Indented = new()
+    {
+        WriteIndented = true,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private ApiServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(
-        // The routes of the host that belong to the contract; they are described here and not called.
-        add: builder => builder.Services.AddSingleton<NodeReadiness>(_ => throw new NotSupportedException()),
-        map: app => app.MapHealth());
+    public async ValueTask InitializeAsync() =>
+        _server = await ApiServer.StartAsync(
+            // The routes of the host that belong to the contract; they are described here and not called.
+            add: builder => builder.Services.AddSingleton<NodeReadiness>(_ => throw new NotSupportedException()),
+            map: app => app.MapHealth()
+        );
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
@@ -41,9 +47,14 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
         }
 
         Assert.True(File.Exists(path), $"docs/openapi.json is missing; write it with {WriteVariable}=1.");
-        var committed = (await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken)).ReplaceLineEndings("\n");
+        var committed = (await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken)).ReplaceLineEndings(
+            "\n"
+        );
         if (generated != committed)
-            Assert.Fail($"docs/openapi.json is not what the code generates, first at: {FirstDifference(committed, generated)}. Write it anew with {WriteVariable}=1.");
+            Assert.Fail(
+                $"docs/openapi.json is not what the code generates, first at: {FirstDifference(committed, generated)}. "
+                    + $"Write it anew with {WriteVariable}=1."
+            );
     }
 
     [Fact]
@@ -51,8 +62,13 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
     {
         using var document = JsonDocument.Parse(await GenerateAsync());
         var paths = document.RootElement.GetProperty("paths");
-        var routes = _server.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
-            .Where(endpoint => endpoint.Metadata.GetMetadata<HttpMethodMetadata>() is not null && !endpoint.RoutePattern.RawText!.StartsWith("/openapi", StringComparison.Ordinal))
+        var routes = _server
+            .Services.GetRequiredService<EndpointDataSource>()
+            .Endpoints.OfType<RouteEndpoint>()
+            .Where(endpoint =>
+                endpoint.Metadata.GetMetadata<HttpMethodMetadata>() is not null
+                && !endpoint.RoutePattern.RawText!.StartsWith("/openapi", StringComparison.Ordinal)
+            )
             .ToList();
         Assert.True(routes.Count >= 25, $"only {routes.Count} routes");
         foreach (var route in routes)
@@ -61,15 +77,33 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
             foreach (var method in route.Metadata.GetMetadata<HttpMethodMetadata>()!.HttpMethods)
             {
                 var what = $"{method} {path}";
-                Assert.True(paths.TryGetProperty(path, out var item) && item.TryGetProperty(method.ToLowerInvariant(), out _), $"{what} is missing");
+                Assert.True(
+                    paths.TryGetProperty(path, out var item) && item.TryGetProperty(method.ToLowerInvariant(), out _),
+                    $"{what} is missing"
+                );
                 var operation = item.GetProperty(method.ToLowerInvariant());
-                Assert.False(string.IsNullOrWhiteSpace(operation.GetProperty("summary").GetString()), $"{what} has no summary");
-                Assert.False(string.IsNullOrWhiteSpace(operation.GetProperty("operationId").GetString()), $"{what} has no name");
+                Assert.False(
+                    string.IsNullOrWhiteSpace(operation.GetProperty("summary").GetString()),
+                    $"{what} has no summary"
+                );
+                Assert.False(
+                    string.IsNullOrWhiteSpace(operation.GetProperty("operationId").GetString()),
+                    $"{what} has no name"
+                );
                 Assert.True(operation.TryGetProperty("x-role", out _), $"{what} has no role");
-                var parameters = operation.TryGetProperty("parameters", out var list) ? list.EnumerateArray().ToList() : [];
-                var named = parameters.Where(parameter => parameter.GetProperty("in").GetString() == "path").Select(parameter => parameter.GetProperty("name").GetString());
-                Assert.Equal(route.RoutePattern.Parameters.Select(parameter => parameter.Name).Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
-                Assert.All(parameters, parameter => Assert.False(string.IsNullOrWhiteSpace(parameter.GetProperty("description").GetString()), what));
+                var parameters = operation.TryGetProperty("parameters", out var list)
+                    ? list.EnumerateArray().ToList()
+                    : [];
+                var named = parameters
+                    .Where(parameter => parameter.GetProperty("in").GetString() == "path")
+                    .Select(parameter => parameter.GetProperty("name").GetString());
+                Assert.Equal(
+                    route.RoutePattern.Parameters.Select(parameter => parameter.Name).Order(StringComparer.Ordinal),
+                    named.Order(StringComparer.Ordinal)
+                );
+                Assert.All(parameters, parameter =>
+                    Assert.False(string.IsNullOrWhiteSpace(parameter.GetProperty("description").GetString()), what)
+                );
                 var responses = operation.GetProperty("responses").EnumerateObject().ToList();
                 Assert.Contains(responses, response => response.Name[0] is '2');
                 if (!path.StartsWith("/health/", StringComparison.Ordinal))
@@ -81,7 +115,10 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
                 foreach (var response in responses.Where(response => response.Name[0] is '4' or '5'))
                 {
                     var content = response.Value.GetProperty("content").GetProperty("application/problem+json");
-                    Assert.Equal("#/components/schemas/Problem", content.GetProperty("schema").GetProperty("$ref").GetString());
+                    Assert.Equal(
+                        "#/components/schemas/Problem",
+                        content.GetProperty("schema").GetProperty("$ref").GetString()
+                    );
                 }
             }
         }
@@ -92,12 +129,16 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
     {
         // The reference lists them beside each other; whatever needs a sentence is the description.
         using var document = JsonDocument.Parse(await GenerateAsync());
-        var summaries = document.RootElement.GetProperty("paths").EnumerateObject()
+        var summaries = document
+            .RootElement.GetProperty("paths")
+            .EnumerateObject()
             .SelectMany(path => path.Value.EnumerateObject())
             .Select(operation => operation.Value.GetProperty("summary").GetString()!)
             .ToList();
 
-        Assert.All(summaries, summary => Assert.True(summary.Split(' ').Length <= 7 && summary.Length <= 40 && summary[^1] != '.', summary));
+        Assert.All(summaries, summary =>
+            Assert.True(summary.Split(' ').Length <= 7 && summary.Length <= 40 && summary[^1] != '.', summary)
+        );
         Assert.Equal(summaries.Distinct().Count(), summaries.Count);
     }
 
@@ -105,7 +146,12 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
     public async Task Every_reference_resolves()
     {
         using var document = JsonDocument.Parse(await GenerateAsync());
-        var schemas = document.RootElement.GetProperty("components").GetProperty("schemas").EnumerateObject().Select(schema => $"#/components/schemas/{schema.Name}").ToHashSet();
+        var schemas = document
+            .RootElement.GetProperty("components")
+            .GetProperty("schemas")
+            .EnumerateObject()
+            .Select(schema => $"#/components/schemas/{schema.Name}")
+            .ToHashSet();
         Assert.Subset(schemas, ReferencesIn(document.RootElement).ToHashSet());
     }
 
@@ -122,20 +168,32 @@ public sealed class OpenApiDocumentTests : IAsyncLifetime
         }
     }
 
-    private static IEnumerable<string> ReferencesIn(JsonElement element) => element.ValueKind switch
-    {
-        JsonValueKind.Object => element.EnumerateObject().SelectMany(member => member.Name == "$ref" ? [member.Value.GetString()!] : ReferencesIn(member.Value)),
-        JsonValueKind.Array => element.EnumerateArray().SelectMany(ReferencesIn),
-        _ => [],
-    };
+    private static IEnumerable<string> ReferencesIn(JsonElement element) =>
+        element.ValueKind switch
+        {
+            JsonValueKind.Object => element
+                .EnumerateObject()
+                .SelectMany(member => member.Name == "$ref" ? [member.Value.GetString()!] : ReferencesIn(member.Value)),
+            JsonValueKind.Array => element.EnumerateArray().SelectMany(ReferencesIn),
+            _ => [],
+        };
 
     private static string FirstDifference(string committed, string generated)
     {
         var left = committed.Split('\n');
         var right = generated.Split('\n');
-        var line = Enumerable.Range(0, Math.Max(left.Length, right.Length)).First(i => i >= left.Length || i >= right.Length || left[i] != right[i]);
-        return new StringBuilder().Append("line ").Append(line + 1).Append(": '").Append(line < left.Length ? left[line].Trim() : "(end)")
-            .Append("' should be '").Append(line < right.Length ? right[line].Trim() : "(end)").Append('\'').ToString();
+        var line = Enumerable
+            .Range(0, Math.Max(left.Length, right.Length))
+            .First(i => i >= left.Length || i >= right.Length || left[i] != right[i]);
+        return new StringBuilder()
+            .Append("line ")
+            .Append(line + 1)
+            .Append(": '")
+            .Append(line < left.Length ? left[line].Trim() : "(end)")
+            .Append("' should be '")
+            .Append(line < right.Length ? right[line].Trim() : "(end)")
+            .Append('\'')
+            .ToString();
     }
 
     private async Task<string> GenerateAsync()

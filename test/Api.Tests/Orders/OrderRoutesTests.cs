@@ -10,18 +10,24 @@ namespace GrainDb.Api.Tests.Orders;
 /// <summary>Orders over HTTP.</summary>
 public sealed class OrderRoutesTests : IAsyncLifetime
 {
-    private const string Order = """{"id":"o-1","customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""";
+    private const string Order =
+        """{"id":"o-1","customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""";
 
-    private const string KeyedOrder = """{"customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""";
+    private const string KeyedOrder =
+        """{"customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""";
 
-    /// <summary>The ids that release 1969709 gave to orders without one: under the Idempotency-Key <c>key-1</c>, and under <c>"key-1"</c>.</summary>
+    /// <summary>
+    /// The ids that release 1969709 gave to orders without one: under the Idempotency-Key <c>key-1</c>, and under
+    /// <c>"key-1"</c>.
+    /// </summary>
     private const string BareId = "order-fe4792c831e0ca631dc156a4a80a9dbe";
     private const string QuotedId = "order-3aeed36c4959cd522b11cb5798aa0663";
 
     private readonly FakeOrderSagas _sagas = new();
     private ApiServer _server = null!;
 
-    public async ValueTask InitializeAsync() => _server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton<ISagaStore>(_sagas));
+    public async ValueTask InitializeAsync() =>
+        _server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton<ISagaStore>(_sagas));
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
@@ -29,19 +35,47 @@ public sealed class OrderRoutesTests : IAsyncLifetime
     public async Task An_order_is_the_saga_of_its_id_and_the_same_again_is_the_same_order()
     {
         using var placed = await PostAsync(Order);
-        Assert.Equal((HttpStatusCode.Accepted, "/v1/orders/o-1"), (placed.StatusCode, placed.Headers.Location!.ToString()));
+        Assert.Equal(
+            (HttpStatusCode.Accepted, "/v1/orders/o-1"),
+            (placed.StatusCode, placed.Headers.Location!.ToString())
+        );
         var order = await ApiServer.ReadJsonAsync(placed);
-        Assert.Equal(("o-1", "pending", "Ada"), (order.GetProperty("id").GetString(), order.GetProperty("status").GetString(), order.GetProperty("customer").GetString()));
+        Assert.Equal(
+            ("o-1", "pending", "Ada"),
+            (
+                order.GetProperty("id").GetString(),
+                order.GetProperty("status").GetString(),
+                order.GetProperty("customer").GetString()
+            )
+        );
         Assert.False(order.TryGetProperty("amount", out _));
         Assert.Equal(("o-1", "process_order"), (_sagas.LastStart!.Id, _sagas.LastStart.Definition));
         Assert.Equal(
-            """{"customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""", Encoding.UTF8.GetString(_sagas.LastStart.Input.Span));
+            """{"customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}""",
+            Encoding.UTF8.GetString(_sagas.LastStart.Input.Span)
+        );
 
-        using var again = await PostAsync("""{"payment":{"account":"ada"}, "lines":[{"quantity":2,"sku":"apple"}], "customer":"Ada", "id":"o-1"}""");
-        Assert.Equal((HttpStatusCode.Accepted, "true"), (again.StatusCode, again.Headers.GetValues("GrainDb-Idempotent-Replay").Single()));
-        var taken = await Problems.AssertIsAsync(await PostAsync(Order.Replace("2", "3", StringComparison.Ordinal)), ErrorCode.IdempotencyMismatch);
-        Assert.Contains("The id 'o-1' belongs to an order with other content", taken.GetProperty("detail").GetString(), StringComparison.Ordinal);
-        Assert.DoesNotContain("Idempotency-Key", taken.GetProperty("title").GetString() + taken.GetProperty("detail").GetString(), StringComparison.Ordinal); // nobody sent one
+        using var again = await PostAsync(
+            """{"payment":{"account":"ada"}, "lines":[{"quantity":2,"sku":"apple"}], "customer":"Ada", "id":"o-1"}"""
+        );
+        Assert.Equal(
+            (HttpStatusCode.Accepted, "true"),
+            (again.StatusCode, again.Headers.GetValues("GrainDb-Idempotent-Replay").Single())
+        );
+        var taken = await Problems.AssertIsAsync(
+            await PostAsync(Order.Replace("2", "3", StringComparison.Ordinal)),
+            ErrorCode.IdempotencyMismatch
+        );
+        Assert.Contains(
+            "The id 'o-1' belongs to an order with other content",
+            taken.GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
+        Assert.DoesNotContain(
+            "Idempotency-Key",
+            taken.GetProperty("title").GetString() + taken.GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        ); // nobody sent one
     }
 
     [Fact]
@@ -69,11 +103,20 @@ public sealed class OrderRoutesTests : IAsyncLifetime
         Assert.Equal(first.Headers.Location, again.Headers.Location);
         Assert.Equal(first.Headers.Location, quoted.Headers.Location);
         Assert.NotEqual(first.Headers.Location, other.Headers.Location);
-        var mismatch = await Problems.AssertIsAsync(await PostAsync(body.Replace("Ada", "Bob", StringComparison.Ordinal), "key-1"), ErrorCode.IdempotencyMismatch);
-        Assert.Contains("The Idempotency-Key has already placed an order", mismatch.GetProperty("detail").GetString(), StringComparison.Ordinal);
+        var mismatch = await Problems.AssertIsAsync(
+            await PostAsync(body.Replace("Ada", "Bob", StringComparison.Ordinal), "key-1"),
+            ErrorCode.IdempotencyMismatch
+        );
+        Assert.Contains(
+            "The Idempotency-Key has already placed an order",
+            mismatch.GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
-    /// <summary>Of two first requests at the same moment neither finds the other's order: the id has to make them one.</summary>
+    /// <summary>
+    /// Of two first requests at the same moment neither finds the other's order: the id has to make them one.
+    /// </summary>
     [Theory]
     [InlineData(true, BareId)]
     [InlineData(false, QuotedId)] // a node of 1969709 looks for the order under the key as it was sent
@@ -92,7 +135,9 @@ public sealed class OrderRoutesTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_an_earlier_version_began_is_found_under_either_form_but_first_under_the_one_that_is_sent(bool allNodesDo)
+    public async Task What_an_earlier_version_began_is_found_under_either_form_but_first_under_the_one_that_is_sent(
+        bool allNodesDo
+    )
     {
         _sagas.AllNodesKnowBothKeyForms = allNodesDo;
         await BeginAsync(QuotedId);
@@ -103,12 +148,20 @@ public sealed class OrderRoutesTests : IAsyncLifetime
         await AssertIsAsync("key-1", BareId);
         await AssertIsAsync("\"key-1\"", QuotedId);
 
-        async Task BeginAsync(string id) => (await PostAsync(KeyedOrder.Replace("{\"customer", $"{{\"id\":\"{id}\",\"customer", StringComparison.Ordinal))).Dispose();
+        async Task BeginAsync(string id) =>
+            (
+                await PostAsync(
+                    KeyedOrder.Replace("{\"customer", $"{{\"id\":\"{id}\",\"customer", StringComparison.Ordinal)
+                )
+            ).Dispose();
 
         async Task AssertIsAsync(string key, string id)
         {
             using var again = await PostAsync(KeyedOrder, key);
-            Assert.Equal(($"/v1/orders/{id}", true), (again.Headers.Location!.ToString(), again.Headers.Contains("GrainDb-Idempotent-Replay")));
+            Assert.Equal(
+                ($"/v1/orders/{id}", true),
+                (again.Headers.Location!.ToString(), again.Headers.Contains("GrainDb-Idempotent-Replay"))
+            );
         }
     }
 
@@ -119,7 +172,10 @@ public sealed class OrderRoutesTests : IAsyncLifetime
         using var again = await PostAsync(Order, "key-2");
         using var other = await PostAsync(Order.Replace("o-1", "o-2", StringComparison.Ordinal), "key-1");
         Assert.Equal("true", again.Headers.GetValues("GrainDb-Idempotent-Replay").Single());
-        Assert.Equal((HttpStatusCode.Accepted, "/v1/orders/o-2"), (other.StatusCode, other.Headers.Location!.ToString()));
+        Assert.Equal(
+            (HttpStatusCode.Accepted, "/v1/orders/o-2"),
+            (other.StatusCode, other.Headers.Location!.ToString())
+        );
         Assert.False(other.Headers.Contains("GrainDb-Idempotent-Replay"));
     }
 
@@ -134,24 +190,59 @@ public sealed class OrderRoutesTests : IAsyncLifetime
     public async Task An_order_shows_its_amount_and_where_its_saga_stands(string saga, string status)
     {
         await PostAsync(Order);
-        _sagas.Look = view => new SagaView(view.Summary with { Status = saga, Step = "charge_payment", Reason = "no money" }, view.Input,
-            [new SagaStepView { Name = "reserve_inventory", Kind = "compensatable", Status = "completed", Service = "inventory", Output = Encoding.UTF8.GetBytes("""{"amount":"19.80"}""") }]);
+        _sagas.Look = view => new SagaView(
+            view.Summary with
+            {
+                Status = saga,
+                Step = "charge_payment",
+                Reason = "no money",
+            },
+            view.Input,
+            [
+                new SagaStepView
+                {
+                    Name = "reserve_inventory",
+                    Kind = "compensatable",
+                    Status = "completed",
+                    Service = "inventory",
+                    Output = Encoding.UTF8.GetBytes("""{"amount":"19.80"}"""),
+                },
+            ]
+        );
 
         var order = await _server.GetJsonAsync("/v1/orders/o-1?wait=30s");
 
-        Assert.Equal((status, "19.80"), (order.GetProperty("status").GetString(), order.GetProperty("amount").GetString()));
-        Assert.Equal((saga, "no money"), (order.GetProperty("saga").GetProperty("status").GetString(), order.GetProperty("saga").GetProperty("reason").GetString()));
+        Assert.Equal(
+            (status, "19.80"),
+            (order.GetProperty("status").GetString(), order.GetProperty("amount").GetString())
+        );
+        Assert.Equal(
+            (saga, "no money"),
+            (
+                order.GetProperty("saga").GetProperty("status").GetString(),
+                order.GetProperty("saga").GetProperty("reason").GetString()
+            )
+        );
         Assert.Equal(TimeSpan.FromSeconds(30), _sagas.LastWait);
     }
 
     [Fact]
     public async Task What_is_no_order_is_not_found()
     {
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/orders/o-2"), ErrorCode.OrderNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/orders/o%202"), ErrorCode.OrderNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/orders/o-2"),
+            ErrorCode.OrderNotFound
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/orders/o%202"),
+            ErrorCode.OrderNotFound
+        );
         await PostAsync(Order);
         _sagas.Look = view => view with { Summary = view.Summary with { Definition = "another" } };
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/orders/o-1"), ErrorCode.OrderNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/orders/o-1"),
+            ErrorCode.OrderNotFound
+        );
     }
 
     [Fact]
@@ -167,19 +258,37 @@ public sealed class OrderRoutesTests : IAsyncLifetime
         var query = _sagas.LastQuery!;
         Assert.Equal(("process_order", 1, "c"), (query.Definition, query.Limit, query.Cursor));
         Assert.Equal(["stuckForward", "stuckBackward"], query.Statuses);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/orders?status=lost"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/orders?status=lost"),
+            ErrorCode.InvalidRequest
+        );
     }
 
     [Theory]
     [InlineData("""{"lines":[{"sku":"a","quantity":1}],"payment":{"account":"a"}}""", "$.customer: it is missing")]
     [InlineData("""{"customer":"c","lines":[],"payment":{"account":"a"}}""", "$.lines: it has 0 entries")]
     [InlineData("""{"customer":"c","lines":[null],"payment":{"account":"a"}}""", "$.lines[0].sku: it is missing")]
-    [InlineData("""{"customer":"c","lines":[{"sku":"a b","quantity":1}],"payment":{"account":"a"}}""", "$.lines[0].sku: it is 'a b'")]
-    [InlineData("""{"customer":"c","lines":[{"sku":"a","quantity":0}],"payment":{"account":"a"}}""", "$.lines[0].quantity: it is 0")]
-    [InlineData("""{"customer":"c","lines":[{"sku":"a"}],"payment":{"account":"a"}}""", "$.lines[0].quantity: it is missing")]
-    [InlineData("""{"customer":"c","lines":[{"sku":"a","quantity":1.5}],"payment":{"account":"a"}}""", "a 64-bit integer is expected")]
+    [InlineData(
+        """{"customer":"c","lines":[{"sku":"a b","quantity":1}],"payment":{"account":"a"}}""",
+        "$.lines[0].sku: it is 'a b'"
+    )]
+    [InlineData(
+        """{"customer":"c","lines":[{"sku":"a","quantity":0}],"payment":{"account":"a"}}""",
+        "$.lines[0].quantity: it is 0"
+    )]
+    [InlineData(
+        """{"customer":"c","lines":[{"sku":"a"}],"payment":{"account":"a"}}""",
+        "$.lines[0].quantity: it is missing"
+    )]
+    [InlineData(
+        """{"customer":"c","lines":[{"sku":"a","quantity":1.5}],"payment":{"account":"a"}}""",
+        "a 64-bit integer is expected"
+    )]
     [InlineData("""{"customer":"c","lines":[{"sku":"a","quantity":1}]}""", "$.payment.account: it is missing")]
-    [InlineData("""{"id":"a/b","customer":"c","lines":[{"sku":"a","quantity":1}],"payment":{"account":"a"}}""", "$.id: it is 'a/b'")]
+    [InlineData(
+        """{"id":"a/b","customer":"c","lines":[{"sku":"a","quantity":1}],"payment":{"account":"a"}}""",
+        "$.id: it is 'a/b'"
+    )]
     public async Task A_wrong_order_says_where_and_is_not_placed(string body, string why)
     {
         var problem = await Problems.AssertIsAsync(await PostAsync(body), ErrorCode.InvalidRequest);
@@ -187,10 +296,11 @@ public sealed class OrderRoutesTests : IAsyncLifetime
         Assert.Equal(0, _sagas.Calls);
     }
 
-    private Task<HttpResponseMessage> PostAsync(string body, string? key = null) => _server.SendAsync(HttpMethod.Post, "/v1/orders", request =>
-    {
-        request.Content = new StringContent(body, Encoding.UTF8, "application/json");
-        if (key is not null)
-            request.Headers.Add("Idempotency-Key", key);
-    });
+    private Task<HttpResponseMessage> PostAsync(string body, string? key = null) =>
+        _server.SendAsync(HttpMethod.Post, "/v1/orders", request =>
+        {
+            request.Content = new StringContent(body, Encoding.UTF8, "application/json");
+            if (key is not null)
+                request.Headers.Add("Idempotency-Key", key);
+        });
 }

@@ -27,16 +27,37 @@ public sealed class FailoverRoutesTests : IAsyncLifetime
         var preview = await ApiServer.ReadJsonAsync(asked);
         Assert.Equal("1970-01-01T00:00:01.000Z", preview.GetProperty("at").GetString());
         Assert.Equal(
-            """[{"keyspace":"bank","key":"a","version":"0000000003e90000"},{"keyspace":"bank","key64":"_w","version":"0000000003ea0000"}]""", preview.GetProperty("lost").GetRawText());
+            """[{"keyspace":"bank","key":"a","version":"0000000003e90000"},"""
+                + """{"keyspace":"bank","key64":"_w","version":"0000000003ea0000"}]""",
+            preview.GetProperty("lost").GetRawText()
+        );
         Assert.Equal("""[{"keyspace":"local","range":9}]""", preview.GetProperty("withoutReader").GetRawText());
 
-        using var forced = await _server.SendJsonAsync(HttpMethod.Post, Path, $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{preview.GetProperty("acceptLossAfter")}}"}""");
-        using var planned = await _server.SendJsonAsync(HttpMethod.Post, Path, """{"mode":"planned","to":"us","keyspace":"bank"}""");
+        using var forced = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            Path,
+            $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{preview.GetProperty("acceptLossAfter")}}"}"""
+        );
+        using var planned = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            Path,
+            """{"mode":"planned","to":"us","keyspace":"bank"}"""
+        );
 
-        Assert.Equal((HttpStatusCode.Accepted, "/v1/operations/f1"), (forced.StatusCode, forced.Headers.Location?.OriginalString));
+        Assert.Equal(
+            (HttpStatusCode.Accepted, "/v1/operations/f1"),
+            (forced.StatusCode, forced.Headers.Location?.OriginalString)
+        );
         Assert.Equal(HttpStatusCode.Accepted, planned.StatusCode);
         var all = new FailoverRequest("eu", "us", null);
-        Assert.Equal([("preview", all, Timestamp.Zero), ("forced", all, Timestamp.FromParts(1000, 1)), ("planned", all with { Keyspace = "bank" }, Timestamp.Zero)], Failover.Requests);
+        Assert.Equal(
+            [
+                ("preview", all, Timestamp.Zero),
+                ("forced", all, Timestamp.FromParts(1000, 1)),
+                ("planned", all with { Keyspace = "bank" }, Timestamp.Zero),
+            ],
+            Failover.Requests
+        );
     }
 
     [Theory]
@@ -62,11 +83,19 @@ public sealed class FailoverRoutesTests : IAsyncLifetime
         var first = await _server.GetJsonAsync("/v1/conflicts?keyspace=default");
         var last = await _server.GetJsonAsync($"/v1/conflicts?keyspace=default&cursor={first.GetProperty("cursor")}");
 
-        Assert.Equal(("f1", "eu2"), (first.GetProperty("conflicts")[0].GetProperty("failover").GetString(), first.GetProperty("missing")[0].GetString()));
+        Assert.Equal(
+            ("f1", "eu2"),
+            (
+                first.GetProperty("conflicts")[0].GetProperty("failover").GetString(),
+                first.GetProperty("missing")[0].GetString()
+            )
+        );
         Assert.Equal("7", first.GetProperty("conflicts")[0].GetProperty("losers")[0].GetProperty("value").GetString());
         Assert.Equal(
-            """[{"version":"0000000003e90000","deleted":true,"transaction":"00000000000100000000000000000007","undecided":true}]""",
-            last.GetProperty("conflicts")[0].GetProperty("losers").GetRawText());
+            """[{"version":"0000000003e90000","deleted":true"""
+                + ""","transaction":"00000000000100000000000000000007","undecided":true}]""",
+            last.GetProperty("conflicts")[0].GetProperty("losers").GetRawText()
+        );
         Assert.False(last.TryGetProperty("cursor", out _));
     }
 }

@@ -12,8 +12,13 @@ public sealed class RegionsRoutesTests
         var regions = (await server.GetJsonAsync("/v1/regions")).GetProperty("regions");
 
         Assert.Equal(
-            """{"name":"eu","nodes":[{"name":"eu1","live":false}],"reachable":false,"isWitness":false,"isOwn":false,"canFailOver":false,"whyNot":"it has the meta range","readers":[]}""",
-            regions[0].GetRawText());
-        Assert.Equal("""[{"from":"eu","ranges":2,"lagMs":3000,"lagRecords":null,"upTo":"0000000000000010"}]""", regions[1].GetProperty("readers").GetRawText());
+            """{"name":"eu","nodes":[{"name":"eu1","live":false}],"reachable":false,"isWitness":false,"isOwn":false"""
+                + ""","canFailOver":false,"whyNot":"it has the meta range","readers":[]}""",
+            regions[0].GetRawText()
+        );
+        Assert.Equal(
+            """[{"from":"eu","ranges":2,"lagMs":3000,"lagRecords":null,"upTo":"0000000000000010"}]""",
+            regions[1].GetProperty("readers").GetRawText()
+        );
     }
 }

@@ -4,7 +4,9 @@ using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Tests.Requests;
 
-/// <summary>Each folder lists its request bodies in a context of its own: all have the rules of <see cref="JsonBody"/>.</summary>
+/// <summary>
+/// Each folder lists its request bodies in a context of its own: all have the rules of <see cref="JsonBody"/>.
+/// </summary>
 public sealed class BodyRulesTests
 {
     [Fact]
@@ -12,7 +14,8 @@ public sealed class BodyRulesTests
     {
         var types = typeof(JsonBody).Assembly.GetTypes();
         var bodies = types.Where(type => type.Name.EndsWith("Body", StringComparison.Ordinal)).ToList();
-        var readers = types.Where(type => type.IsSubclassOf(typeof(JsonSerializerContext)))
+        var readers = types
+            .Where(type => type.IsSubclassOf(typeof(JsonSerializerContext)))
             .Select(type => (JsonSerializerContext)type.GetProperty("Default")!.GetValue(null)!)
             .Where(reader => bodies.Exists(body => reader.GetTypeInfo(body) is not null))
             .ToList();

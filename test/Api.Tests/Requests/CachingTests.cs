@@ -12,7 +12,9 @@ public sealed class CachingTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _server = await ApiServer.StartAsync();
-        await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new StringContent("x"));
+        await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
+            request.Content = new StringContent("x")
+        );
     }
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
@@ -38,20 +40,39 @@ public sealed class CachingTests : IAsyncLifetime
     public async Task Who_asks_again_whether_it_changed_is_told_the_same()
     {
         var value = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a");
-        var same = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a", request => request.Headers.IfNoneMatch.Add(value.Headers.ETag!));
-        Assert.Equal((304, "no-cache", value.Headers.ETag), ((int)same.StatusCode, same.Headers.CacheControl?.ToString(), same.Headers.ETag));
+        var same = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a", request =>
+            request.Headers.IfNoneMatch.Add(value.Headers.ETag!)
+        );
+        Assert.Equal(
+            (304, "no-cache", value.Headers.ETag),
+            ((int)same.StatusCode, same.Headers.CacheControl?.ToString(), same.Headers.ETag)
+        );
     }
 
     /// <summary>Whatever is asked for: routes that come later are in it.</summary>
     [Fact]
     public async Task No_route_leaves_it_to_the_cache()
     {
-        var paths = _server.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
-            .Where(endpoint => endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains("GET") ?? false)
-            .Select(endpoint => "/" + string.Join('/',
-                endpoint.RoutePattern.PathSegments.Select(
-                    segment => segment.Parts[0] is Microsoft.AspNetCore.Routing.Patterns.RoutePatternLiteralPart literal ? literal.Content : "1")))
-            .Where(path => !path.Contains("watch", StringComparison.Ordinal) && !path.Contains("events", StringComparison.Ordinal)) // they go on until somebody leaves
+        var paths = _server
+            .Services.GetRequiredService<EndpointDataSource>()
+            .Endpoints.OfType<RouteEndpoint>()
+            .Where(endpoint =>
+                endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains("GET") ?? false
+            )
+            .Select(endpoint =>
+                "/"
+                + string.Join(
+                    '/',
+                    endpoint.RoutePattern.PathSegments.Select(segment =>
+                        segment.Parts[0] is Microsoft.AspNetCore.Routing.Patterns.RoutePatternLiteralPart literal
+                            ? literal.Content
+                            : "1"
+                    )
+                )
+            )
+            .Where(path =>
+                !path.Contains("watch", StringComparison.Ordinal) && !path.Contains("events", StringComparison.Ordinal)
+            ) // they go on until somebody leaves
             .ToList();
         Assert.True(paths.Count > 20, $"{paths.Count} routes");
         foreach (var path in paths)

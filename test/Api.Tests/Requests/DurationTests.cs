@@ -42,25 +42,33 @@ public sealed class DurationTests
     {
         var (shortest, longest) = (TimeSpan.FromMilliseconds(least), TimeSpan.FromMilliseconds(most));
 
-        var detail = Assert.Throws<GrainDbException>(() => Duration.Read("wait", text, shortest, longest)).Failure.Detail;
+        var detail = Assert
+            .Throws<GrainDbException>(() => Duration.Read("wait", text, shortest, longest))
+            .Failure.Detail;
 
         Assert.StartsWith($"wait is '{text}'; ", detail, StringComparison.Ordinal);
-        var shown = detail[(detail.IndexOf(';', StringComparison.Ordinal) + 1)..].Split(' ', ',').Where(word => Duration.TryParse(word, out _)).ToList();
+        var shown = detail[(detail.IndexOf(';', StringComparison.Ordinal) + 1)..]
+            .Split(' ', ',')
+            .Where(word => Duration.TryParse(word, out _))
+            .ToList();
         Assert.Equal(2, shown.Count);
         Assert.All(shown, example => Duration.Read("wait", example, shortest, longest));
     }
 
     [Fact]
-    public void What_is_written_reads_back() => Gen.Long[0, TimeSpan.MaxValue.Ticks / TimeSpan.TicksPerMillisecond].Sample(milliseconds =>
-    {
-        var duration = TimeSpan.FromTicks(milliseconds * TimeSpan.TicksPerMillisecond);
-        return Duration.TryParse(Duration.Format(duration), out var back) && back == duration;
-    });
+    public void What_is_written_reads_back() =>
+        Gen.Long[0, TimeSpan.MaxValue.Ticks / TimeSpan.TicksPerMillisecond]
+            .Sample(milliseconds =>
+            {
+                var duration = TimeSpan.FromTicks(milliseconds * TimeSpan.TicksPerMillisecond);
+                return Duration.TryParse(Duration.Format(duration), out var back) && back == duration;
+            });
 
     [Theory]
     [InlineData(3_600_000, "1h")]
     [InlineData(5_400_000, "90m")]
     [InlineData(86_400_000, "1d")]
     [InlineData(1, "1ms")]
-    public void The_largest_unit_is_written(long milliseconds, string text) => Assert.Equal(text, Duration.Format(TimeSpan.FromMilliseconds(milliseconds)));
+    public void The_largest_unit_is_written(long milliseconds, string text) =>
+        Assert.Equal(text, Duration.Format(TimeSpan.FromMilliseconds(milliseconds)));
 }

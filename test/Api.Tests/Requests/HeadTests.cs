@@ -14,8 +14,13 @@ public sealed class HeadTests : IAsyncLifetime
     {
         var readiness = new NodeReadiness();
         readiness.MarkStarted();
-        _server = await ApiServer.StartAsync(add: builder => builder.Services.AddSingleton(readiness), map: app => app.MapHealth());
-        using var put = await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request => request.Content = new StringContent("v"));
+        _server = await ApiServer.StartAsync(
+            add: builder => builder.Services.AddSingleton(readiness),
+            map: app => app.MapHealth()
+        );
+        using var put = await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
+            request.Content = new StringContent("v")
+        );
         _server.Sagas.Publish("""{"event":"started"}""");
     }
 
@@ -24,20 +29,30 @@ public sealed class HeadTests : IAsyncLifetime
     [Fact]
     public async Task Every_route_that_answers_GET_answers_HEAD_alike_without_a_body()
     {
-        var paths = _server.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+        var paths = _server
+            .Services.GetRequiredService<EndpointDataSource>()
+            .Endpoints.OfType<RouteEndpoint>()
             .Where(endpoint => endpoint.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods.Contains("GET") == true)
-            .Select(endpoint => endpoint.RoutePattern.Parameters.Aggregate(
-                endpoint.RoutePattern.RawText!.Replace("**", "", StringComparison.Ordinal),
-                (path, parameter) => path.Replace($"{{{parameter.Name}}}", ValueOf(parameter.Name), StringComparison.Ordinal)))
+            .Select(endpoint =>
+                endpoint.RoutePattern.Parameters.Aggregate(
+                    endpoint.RoutePattern.RawText!.Replace("**", "", StringComparison.Ordinal),
+                    (path, parameter) =>
+                        path.Replace($"{{{parameter.Name}}}", ValueOf(parameter.Name), StringComparison.Ordinal)
+                )
+            )
             .ToList();
         Assert.True(paths.Count >= 25, $"only {paths.Count} routes");
         foreach (var path in paths)
         {
             var head = await _server.SendRawAsync($"HEAD {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
             Assert.Empty(head.Body);
-            if (path.StartsWith("/v1/watch", StringComparison.Ordinal) || path.EndsWith("/events", StringComparison.Ordinal))
+            if (
+                path.StartsWith("/v1/watch", StringComparison.Ordinal)
+                || path.EndsWith("/events", StringComparison.Ordinal)
+            )
             {
-                Assert.Equal((200, "text/event-stream"), (head.Status, head.Headers["Content-Type"])); // and it has ended, as a GET would not
+                // And it has ended, as a GET would not.
+                Assert.Equal((200, "text/event-stream"), (head.Status, head.Headers["Content-Type"]));
                 continue;
             }
 
@@ -57,17 +72,21 @@ public sealed class HeadTests : IAsyncLifetime
 
         var delete = await _server.SendRawAsync("DELETE /health/live HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
         Assert.Equal("GET, HEAD", delete.Headers["Allow"]);
-        Assert.Contains("DELETE /health/live: the path does not support this method; allowed: GET, HEAD.", Problems.AssertIs(delete, ErrorCode.MethodNotAllowed)
-            .GetProperty("detail").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "DELETE /health/live: the path does not support this method; allowed: GET, HEAD.",
+            Problems.AssertIs(delete, ErrorCode.MethodNotAllowed).GetProperty("detail").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
-    private static string ValueOf(string parameter) => parameter switch
-    {
-        "keyspace" => "default",
-        "key" => "a",
-        "version" => "1",
-        "documentName" => "v1",
-        "code" => "internal",
-        _ => "1",
-    };
+    private static string ValueOf(string parameter) =>
+        parameter switch
+        {
+            "keyspace" => "default",
+            "key" => "a",
+            "version" => "1",
+            "documentName" => "v1",
+            "code" => "internal",
+            _ => "1",
+        };
 }

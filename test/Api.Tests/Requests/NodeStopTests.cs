@@ -12,15 +12,18 @@ public sealed class NodeStopTests
         using var stopping = new CancellationTokenSource();
         await using var server = await ApiServer.StartAsync(new ApiOptions { Stopping = stopping.Token });
         var waits = new List<TimeSpan>();
-        var waiting = server.Services.GetRequiredService<NodeStop>().WaitAsync(
-            TimeSpan.FromSeconds(60),
-            async (wait, ending) =>
-            {
-                waits.Add(wait);
-                await Task.Delay(Timeout.Infinite, ending);
-                return 0;
-            },
-            TestContext.Current.CancellationToken);
+        var waiting = server
+            .Services.GetRequiredService<NodeStop>()
+            .WaitAsync(
+                TimeSpan.FromSeconds(60),
+                async (wait, ending) =>
+                {
+                    waits.Add(wait);
+                    await Task.Delay(Timeout.Infinite, ending);
+                    return 0;
+                },
+                TestContext.Current.CancellationToken
+            );
 
         await stopping.CancelAsync();
 

@@ -30,7 +30,8 @@ public sealed class QueryParametersTests
     [Theory]
     [InlineData("a=%")]
     [InlineData("a=%FF")]
-    public void Bad_encoding_is_refused(string text) => Assert.Throws<GrainDbException>(() => QueryParameters.Read(text, "a").Text("a"));
+    public void Bad_encoding_is_refused(string text) =>
+        Assert.Throws<GrainDbException>(() => QueryParameters.Read(text, "a").Text("a"));
 
     [Theory]
     [InlineData("")]
@@ -42,7 +43,9 @@ public sealed class QueryParametersTests
     [InlineData("99999999999")]
     public void Numbers_have_bounds(string text)
     {
-        var refused = Assert.Throws<GrainDbException>(() => QueryParameters.Read($"a={text}", "a").Integer("a", 5, 1, 10));
+        var refused = Assert.Throws<GrainDbException>(() =>
+            QueryParameters.Read($"a={text}", "a").Integer("a", 5, 1, 10)
+        );
         Assert.Contains("1 to 10", refused.Failure.Detail, StringComparison.Ordinal);
     }
 
@@ -57,18 +60,20 @@ public sealed class QueryParametersTests
     }
 
     [Fact]
-    public void Any_text_is_read_or_refused() => Gen.String["ab=&%+014\u00e9F?#"].Sample(text =>
-    {
-        try
-        {
-            var query = QueryParameters.Read(text, "a", "b", "a64");
-            _ = query.Text("a");
-            _ = query.Bytes("b", "a64");
-            return true;
-        }
-        catch (GrainDbException refused)
-        {
-            return refused.Failure.Outcome == Outcome.NotApplied;
-        }
-    });
+    public void Any_text_is_read_or_refused() =>
+        Gen.String["ab=&%+014\u00e9F?#"]
+            .Sample(text =>
+            {
+                try
+                {
+                    var query = QueryParameters.Read(text, "a", "b", "a64");
+                    _ = query.Text("a");
+                    _ = query.Bytes("b", "a64");
+                    return true;
+                }
+                catch (GrainDbException refused)
+                {
+                    return refused.Failure.Outcome == Outcome.NotApplied;
+                }
+            });
 }

@@ -36,7 +36,10 @@ public sealed class SocketThreadTests
         Assert.Equal(stays, await where.Task);
     }
 
-    /// <summary>The pool may be done with its part before the socket's thread has looked whether it must wait. Of so many requests some meet that.</summary>
+    /// <summary>
+    /// The pool may be done with its part before the socket's thread has looked whether it must wait. Of so many
+    /// requests some meet that.
+    /// </summary>
     [Fact]
     public async Task None_of_many_stays_on_it_however_quick_the_pool_is()
     {
@@ -50,7 +53,9 @@ public sealed class SocketThreadTests
         });
         var context = Context("PUT", "/v1/kv/default/k");
 
-        await OnThreadOfItsOwn(() => Task.WhenAll([.. Enumerable.Range(0, Many).Select(_ => middleware.InvokeAsync(context))]));
+        await OnThreadOfItsOwn(() =>
+            Task.WhenAll([.. Enumerable.Range(0, Many).Select(_ => middleware.InvokeAsync(context))])
+        );
 
         Assert.Equal(0, stayed);
     }
@@ -65,11 +70,16 @@ public sealed class SocketThreadTests
             return Task.CompletedTask;
         });
 
-        Assert.True(await Task.Run(() =>
-        {
-            var running = middleware.InvokeAsync(Context("PUT", "/v1/kv/default/k"));
-            return running.IsCompleted && thread == Environment.CurrentManagedThreadId;
-        }, TestContext.Current.CancellationToken));
+        Assert.True(
+            await Task.Run(
+                () =>
+                {
+                    var running = middleware.InvokeAsync(Context("PUT", "/v1/kv/default/k"));
+                    return running.IsCompleted && thread == Environment.CurrentManagedThreadId;
+                },
+                TestContext.Current.CancellationToken
+            )
+        );
     }
 
     [Theory]

@@ -18,7 +18,10 @@ public sealed class RingRoutesTests : IAsyncLifetime
         Assert.Equal(3, region.GetProperty("version").GetInt64());
         Assert.Equal(150, region.GetProperty("virtualNodesPerUnit").GetInt32());
         var node = region.GetProperty("nodes")[1];
-        Assert.Equal("""{"name":"node2","weight":1.5,"virtualNodes":225,"share":0.6,"state":"joining","holds":null}""", node.GetRawText());
+        Assert.Equal(
+            """{"name":"node2","weight":1.5,"virtualNodes":225,"share":0.6,"state":"joining","holds":null}""",
+            node.GetRawText()
+        );
     }
 
     [Fact]
@@ -54,21 +57,33 @@ public sealed class RingRoutesTests : IAsyncLifetime
     {
         var node = (await _server.GetJsonAsync("/v1/ring/distribution?keys=10")).GetProperty("nodes")[0];
         Assert.Equal((10, 3), _server.Cluster.LastDistribution);
-        Assert.Equal("""{"node":"node1","primaries":4,"replicas":10,"expected":4.5,"deviation":-0.11}""", node.GetRawText());
+        Assert.Equal(
+            """{"node":"node1","primaries":4,"replicas":10,"expected":4.5,"deviation":-0.11}""",
+            node.GetRawText()
+        );
         await _server.GetJsonAsync("/v1/ring/distribution");
         Assert.Equal((10_000, 3), _server.Cluster.LastDistribution);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/ring/distribution?keys=1000001"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/ring/distribution?keys=1000001"),
+            ErrorCode.InvalidRequest
+        );
     }
 
     [Fact]
     public async Task What_if()
     {
-        var response = await _server.SendJsonAsync(HttpMethod.Post, "/v1/ring/plan",
-            """{"add":[{"name":"node4","region":"eu","weight":2}],"remove":["node2"],"weights":{"node1":0.5}}""");
+        var response = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/ring/plan",
+            """{"add":[{"name":"node4","region":"eu","weight":2}],"remove":["node2"],"weights":{"node1":0.5}}"""
+        );
         var plan = await ApiServer.ReadJsonAsync(response);
         Assert.Equal("p1", plan.GetProperty("id").GetString());
         Assert.Equal(3, plan.GetProperty("basedOn").GetInt64());
-        Assert.Equal("""{"range":17,"from":"node1","to":"node4","keys":10,"bytes":1000}""", plan.GetProperty("moves")[0].GetRawText());
+        Assert.Equal(
+            """{"range":17,"from":"node1","to":"node4","keys":10,"bytes":1000}""",
+            plan.GetProperty("moves")[0].GetRawText()
+        );
         Assert.Equal(0.25, plan.GetProperty("fractions").GetProperty("primaries").GetDouble());
         Assert.Equal(1, plan.GetProperty("before").GetProperty("regions").GetArrayLength());
         Assert.Equal(1, plan.GetProperty("after").GetProperty("regions").GetArrayLength());
@@ -96,7 +111,10 @@ public sealed class RingRoutesTests : IAsyncLifetime
     [InlineData("""{"drop":["a"]}""", "'drop' is not known")]
     public async Task Wrong_plans(string body, string why)
     {
-        var problem = await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/ring/plan", body), ErrorCode.InvalidRequest);
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Post, "/v1/ring/plan", body),
+            ErrorCode.InvalidRequest
+        );
         Assert.Contains(why, problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Null(_server.Cluster.LastPlan);
     }
@@ -108,6 +126,9 @@ public sealed class RingRoutesTests : IAsyncLifetime
         Assert.Equal("active", node.GetProperty("state").GetString());
         Assert.True(node.GetProperty("live").GetBoolean());
         Assert.Equal(node.GetRawText(), (await _server.GetJsonAsync("/v1/nodes")).GetProperty("nodes")[0].GetRawText());
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/nodes/node9"), ErrorCode.NodeNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/nodes/node9"),
+            ErrorCode.NodeNotFound
+        );
     }
 }

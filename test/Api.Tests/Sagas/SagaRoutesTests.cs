@@ -18,12 +18,24 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_start_is_202_with_the_saga_and_its_place()
     {
-        using var response = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas", """{"id":"s-1","definition":"made","version":2,"input":{"n":1.50}}""");
+        using var response = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/sagas",
+            """{"id":"s-1","definition":"made","version":2,"input":{"n":1.50}}"""
+        );
 
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
         Assert.Equal("/v1/sagas/s-1", response.Headers.Location!.OriginalString);
         Assert.False(response.Headers.Contains("GrainDb-Idempotent-Replay"));
-        Assert.Equal(("s-1", "made", 2, """{"n":1.50}"""), (_server.Sagas.LastStart!.Id, _server.Sagas.LastStart.Definition, _server.Sagas.LastStart.Version, Text(_server.Sagas.LastStart.Input)));
+        Assert.Equal(
+            ("s-1", "made", 2, """{"n":1.50}"""),
+            (
+                _server.Sagas.LastStart!.Id,
+                _server.Sagas.LastStart.Definition,
+                _server.Sagas.LastStart.Version,
+                Text(_server.Sagas.LastStart.Input)
+            )
+        );
         var saga = await ApiServer.ReadJsonAsync(response);
         Assert.Equal("running", saga.GetProperty("status").GetString());
         Assert.Equal("2026-01-01T00:00:00.000Z", saga.GetProperty("startedAt").GetString());
@@ -58,7 +70,11 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     {
         _server.Sagas.IsRepeated = true;
 
-        using var response = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas", """{"id":"s-1","definition":"made"}""");
+        using var response = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/sagas",
+            """{"id":"s-1","definition":"made"}"""
+        );
 
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
         Assert.Equal("true", response.Headers.GetValues("GrainDb-Idempotent-Replay").Single());
@@ -106,7 +122,11 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     {
         _server.Sagas.NextFailure = Failure.NotApplied(code, "because");
 
-        using var response = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas", """{"id":"s-1","definition":"made"}""");
+        using var response = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/sagas",
+            """{"id":"s-1","definition":"made"}"""
+        );
 
         await Problems.AssertIsAsync(response, code);
     }
@@ -121,7 +141,14 @@ public sealed class SagaRoutesTests : IAsyncLifetime
         Assert.Equal(TimeSpan.FromSeconds(30), _server.Sagas.LastWait);
         Assert.Equal("2026-01-01T00:00:01.000Z", saga.GetProperty("endedAt").GetString());
         var step = saga.GetProperty("steps")[0];
-        Assert.Equal(("one", "pivot", "scheduled"), (step.GetProperty("name").GetString(), step.GetProperty("kind").GetString(), step.GetProperty("status").GetString()));
+        Assert.Equal(
+            ("one", "pivot", "scheduled"),
+            (
+                step.GetProperty("name").GetString(),
+                step.GetProperty("kind").GetString(),
+                step.GetProperty("status").GetString()
+            )
+        );
         Assert.False(step.TryGetProperty("output", out _));
     }
 
@@ -170,14 +197,26 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_list_hands_its_filters_on()
     {
-        var page = await _server.GetJsonAsync("/v1/sagas?status=stuck,running&definition=made&step=one&olderThan=1h&limit=7&cursor=c");
+        var page = await _server.GetJsonAsync(
+            "/v1/sagas?status=stuck,running&definition=made&step=one&olderThan=1h&limit=7&cursor=c"
+        );
 
         Assert.Equal("next", page.GetProperty("cursor").GetString());
-        Assert.Equal(("s-1", "because"), (page.GetProperty("items")[0].GetProperty("id").GetString(), page.GetProperty("items")[0].GetProperty("reason").GetString()));
+        Assert.Equal(
+            ("s-1", "because"),
+            (
+                page.GetProperty("items")[0].GetProperty("id").GetString(),
+                page.GetProperty("items")[0].GetProperty("reason").GetString()
+            )
+        );
         var query = _server.Sagas.LastQuery!;
         Assert.Equal(["stuckForward", "stuckBackward", "running"], query.Statuses);
         Assert.Equal(("made", "one", "c", 7), (query.Definition, query.Step, query.Cursor, query.Limit));
-        Assert.InRange(DateTimeOffset.UtcNow - query.StartedBefore!.Value, TimeSpan.FromMinutes(59), TimeSpan.FromMinutes(61));
+        Assert.InRange(
+            DateTimeOffset.UtcNow - query.StartedBefore!.Value,
+            TimeSpan.FromMinutes(59),
+            TimeSpan.FromMinutes(61)
+        );
     }
 
     [Theory]
@@ -197,7 +236,11 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [InlineData("steps/one/retry", SagaCommandKind.Retry, "one")]
     [InlineData("steps/one/skip", SagaCommandKind.Skip, "one")]
     [InlineData("steps/one/mark-undone", SagaCommandKind.MarkUndone, "one")]
-    public async Task What_a_person_decides_needs_a_reason_and_has_an_actor(string action, SagaCommandKind kind, string? step)
+    public async Task What_a_person_decides_needs_a_reason_and_has_an_actor(
+        string action,
+        SagaCommandKind kind,
+        string? step
+    )
     {
         using var without = await _server.SendJsonAsync(HttpMethod.Post, $"/v1/sagas/s-1/{action}", "{}");
         await Problems.AssertIsAsync(without, ErrorCode.InvalidRequest);
@@ -218,11 +261,19 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_skip_takes_an_output_and_nothing_else_does()
     {
-        using var skipped = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas/s-1/steps/one/skip", """{"reason":"r","actor":"ada","output":{"a":1}}""");
+        using var skipped = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/sagas/s-1/steps/one/skip",
+            """{"reason":"r","actor":"ada","output":{"a":1}}"""
+        );
         Assert.Equal(HttpStatusCode.OK, skipped.StatusCode);
         Assert.Equal("""{"a":1}""", Text(_server.Sagas.LastCommand!.Payload));
 
-        using var retried = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas/s-1/steps/one/retry", """{"reason":"r","output":1}""");
+        using var retried = await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/sagas/s-1/steps/one/retry",
+            """{"reason":"r","output":1}"""
+        );
         await Problems.AssertIsAsync(retried, ErrorCode.InvalidRequest);
     }
 
@@ -232,7 +283,10 @@ public sealed class SagaRoutesTests : IAsyncLifetime
         using var response = await _server.SendJsonAsync(HttpMethod.Post, "/v1/sagas/s-1/signals/paid", "[1]");
 
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-        Assert.Equal((SagaCommandKind.Signal, "paid", "[1]"), (_server.Sagas.LastCommand!.Kind, _server.Sagas.LastCommand.Target, Text(_server.Sagas.LastCommand.Payload)));
+        Assert.Equal(
+            (SagaCommandKind.Signal, "paid", "[1]"),
+            (_server.Sagas.LastCommand!.Kind, _server.Sagas.LastCommand.Target, Text(_server.Sagas.LastCommand.Payload))
+        );
     }
 
     [Theory]
@@ -256,7 +310,10 @@ public sealed class SagaRoutesTests : IAsyncLifetime
 
         var history = await _server.GetJsonAsync("/v1/sagas/s-1/history");
 
-        Assert.Equal("""{"sequence":0,"event":"started","at":"2026-01-01T00:00:00+00:00","input":{"n":1.50}}""", history.GetProperty("events")[0].GetRawText());
+        Assert.Equal(
+            """{"sequence":0,"event":"started","at":"2026-01-01T00:00:00+00:00","input":{"n":1.50}}""",
+            history.GetProperty("events")[0].GetRawText()
+        );
         Assert.Equal((2, true), (history.GetProperty("next").GetInt32(), history.GetProperty("complete").GetBoolean()));
     }
 
@@ -265,17 +322,24 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     {
         _server.Sagas.Publish("""{"event":"started"}""");
         _server.Sagas.Publish("""{"event":"stepScheduled","step":"one"}""");
-        await using var reader = await EventReader.OpenAsync(_server, "/v1/sagas/s-1/events", request => request.Headers.Add("Last-Event-ID", "0"));
+        await using var reader = await EventReader.OpenAsync(_server, "/v1/sagas/s-1/events", request =>
+            request.Headers.Add("Last-Event-ID", "0")
+        );
 
         var second = await reader.NextAsync();
-        Assert.Equal(("1", "stepScheduled", "one"), (second.Id, second.Event, second.Data.GetProperty("step").GetString()));
+        Assert.Equal(
+            ("1", "stepScheduled", "one"),
+            (second.Id, second.Event, second.Data.GetProperty("step").GetString())
+        );
 
         _server.Sagas.Publish("""{"event":"ended","status":"completed"}""");
         var last = await reader.NextAsync();
         Assert.Equal(("2", "ended"), (last.Id, last.Event));
         Assert.Empty(await reader.ReadCommentsToEndAsync());
 
-        using var again = await _server.SendAsync(HttpMethod.Get, "/v1/sagas/s-1/events", request => request.Headers.Add("Last-Event-ID", "2"));
+        using var again = await _server.SendAsync(HttpMethod.Get, "/v1/sagas/s-1/events", request =>
+            request.Headers.Add("Last-Event-ID", "2")
+        );
         Assert.Equal(HttpStatusCode.NoContent, again.StatusCode);
     }
 
@@ -288,18 +352,33 @@ public sealed class SagaRoutesTests : IAsyncLifetime
         Assert.Equal("""{"steps":[]}""", _server.Sagas.LastDefinition);
 
         var found = await _server.GetJsonAsync("/v1/saga-definitions/made/3");
-        Assert.Equal(("made", 3, "00ff", "1h"), (
-            found.GetProperty("name").GetString(), found.GetProperty("version").GetInt32(), found.GetProperty("hash").GetString(), found.GetProperty("deadline").GetString()));
+        Assert.Equal(
+            ("made", 3, "00ff", "1h"),
+            (
+                found.GetProperty("name").GetString(),
+                found.GetProperty("version").GetInt32(),
+                found.GetProperty("hash").GetString(),
+                found.GetProperty("deadline").GetString()
+            )
+        );
         Assert.Equal("one", found.GetProperty("steps")[0].GetProperty("name").GetString());
 
         var list = await _server.GetJsonAsync("/v1/saga-definitions");
         Assert.Equal("made", list.GetProperty("items")[0].GetProperty("name").GetString());
 
         _server.Sagas.NextFailure = Failure.NotApplied(ErrorCode.SagaDefinitionExists, "because");
-        using var other = await _server.SendJsonAsync(HttpMethod.Put, "/v1/saga-definitions/made/3", """{"steps":[]}""");
+        using var other = await _server.SendJsonAsync(
+            HttpMethod.Put,
+            "/v1/saga-definitions/made/3",
+            """{"steps":[]}"""
+        );
         await Problems.AssertIsAsync(other, ErrorCode.SagaDefinitionExists);
 
-        using var wrong = await _server.SendJsonAsync(HttpMethod.Put, "/v1/saga-definitions/made/0", """{"steps":[]}""");
+        using var wrong = await _server.SendJsonAsync(
+            HttpMethod.Put,
+            "/v1/saga-definitions/made/0",
+            """{"steps":[]}"""
+        );
         await Problems.AssertIsAsync(wrong, ErrorCode.InvalidRequest);
     }
 

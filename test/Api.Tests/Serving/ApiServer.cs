@@ -26,8 +26,18 @@ internal sealed class ApiServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
 
-    private ApiServer(WebApplication app, FakeStore store, FakeEventual eventual, FakeDirectory directory, FakeTransactions transactions, FakeSagas sagas,
-        FakeOrders orders, FakeFeed feed, FakeCatalog catalog, FakeCluster cluster)
+    private ApiServer(
+        WebApplication app,
+        FakeStore store,
+        FakeEventual eventual,
+        FakeDirectory directory,
+        FakeTransactions transactions,
+        FakeSagas sagas,
+        FakeOrders orders,
+        FakeFeed feed,
+        FakeCatalog catalog,
+        FakeCluster cluster
+    )
     {
         _app = app;
         Store = store;
@@ -41,8 +51,12 @@ internal sealed class ApiServer : IAsyncDisposable
         Orders = orders;
         Address = new Uri(app.Urls.Single());
 
-        // A reader that leaves a stream closes its connection at once. By default the client reads on for 2 s, and the test waits for that.
-        Client = new HttpClient(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero }) { BaseAddress = Address };
+        // A reader that leaves a stream closes its connection at once. By default the client reads on for 2 s, and the
+        // test waits for that.
+        Client = new HttpClient(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero })
+        {
+            BaseAddress = Address,
+        };
     }
 
     public FakeStore Store { get; }
@@ -69,7 +83,11 @@ internal sealed class ApiServer : IAsyncDisposable
 
     public IServiceProvider Services => _app.Services;
 
-    public static async Task<ApiServer> StartAsync(ApiOptions? options = null, Action<WebApplicationBuilder>? add = null, Action<WebApplication>? map = null)
+    public static async Task<ApiServer> StartAsync(
+        ApiOptions? options = null,
+        Action<WebApplicationBuilder>? add = null,
+        Action<WebApplication>? map = null
+    )
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
@@ -108,7 +126,11 @@ internal sealed class ApiServer : IAsyncDisposable
         return new ApiServer(app, store, eventual, directory, transactions, sagas, orders, feed, catalog, cluster);
     }
 
-    public async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, Action<HttpRequestMessage>? with = null)
+    public async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        string path,
+        Action<HttpRequestMessage>? with = null
+    )
     {
         using var request = new HttpRequestMessage(method, path);
         with?.Invoke(request);
@@ -116,7 +138,9 @@ internal sealed class ApiServer : IAsyncDisposable
     }
 
     public Task<HttpResponseMessage> SendJsonAsync(HttpMethod method, string path, string json) =>
-        SendAsync(method, path, request => request.Content = new StringContent(json, Encoding.UTF8, "application/json"));
+        SendAsync(method, path, request =>
+            request.Content = new StringContent(json, Encoding.UTF8, "application/json")
+        );
 
     public async Task<JsonElement> GetJsonAsync(string path)
     {
@@ -128,7 +152,9 @@ internal sealed class ApiServer : IAsyncDisposable
     public static async Task<JsonElement> ReadJsonAsync(HttpResponseMessage response)
     {
         Assert.Equal("application/json", response.Content.Headers.ContentType?.MediaType);
-        return JsonDocument.Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).RootElement;
+        return JsonDocument
+            .Parse(await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))
+            .RootElement;
     }
 
     public Task<RawResponse> SendRawAsync(string request) => RawRequest.SendAsync(Address, request);

@@ -22,10 +22,11 @@ internal sealed record RawResponse(int Status, IReadOnlyDictionary<string, strin
 /// </summary>
 internal static class RawRequest
 {
-    public static Task<RawResponse> SendAsync(Uri address, string request) => SendAsync(address, async (stream, token) =>
-    {
-        await stream.WriteAsync(Encoding.Latin1.GetBytes(request), token);
-    });
+    public static Task<RawResponse> SendAsync(Uri address, string request) =>
+        SendAsync(address, async (stream, token) =>
+        {
+            await stream.WriteAsync(Encoding.Latin1.GetBytes(request), token);
+        });
 
     public static async Task<RawResponse> SendAsync(Uri address, Func<NetworkStream, CancellationToken, Task> send)
     {
@@ -45,11 +46,18 @@ internal static class RawRequest
         return await ReadAsync(stream, token);
     }
 
-    /// <summary>Reads one response; requests that go through here ask for <c>Connection: close</c> or are closed by the server.</summary>
-    public static Task<RawResponse> ReadAsync(Stream stream, CancellationToken token) => ReceiveAsync(stream, toEnd: false, token);
+    /// <summary>
+    /// Reads one response; requests that go through here ask for <c>Connection: close</c> or are closed by the server.
+    /// </summary>
+    public static Task<RawResponse> ReadAsync(Stream stream, CancellationToken token) =>
+        ReceiveAsync(stream, toEnd: false, token);
 
-    /// <summary>Reads until the server closes, and parses only then: parsing megabytes again after every read would copy gigabytes.</summary>
-    public static Task<RawResponse> ReadToEndAsync(Stream stream, CancellationToken token) => ReceiveAsync(stream, toEnd: true, token).WaitAsync(Hanging.Limit, token);
+    /// <summary>
+    /// Reads until the server closes, and parses only then: parsing megabytes again after every read would copy
+    /// gigabytes.
+    /// </summary>
+    public static Task<RawResponse> ReadToEndAsync(Stream stream, CancellationToken token) =>
+        ReceiveAsync(stream, toEnd: true, token).WaitAsync(Hanging.Limit, token);
 
     private static async Task<RawResponse> ReceiveAsync(Stream stream, bool toEnd, CancellationToken token)
     {
@@ -57,7 +65,11 @@ internal static class RawRequest
         var buffer = new byte[16 * 1024];
         try
         {
-            for (var read = await stream.ReadAsync(buffer, token); read > 0; read = await stream.ReadAsync(buffer, token))
+            for (
+                var read = await stream.ReadAsync(buffer, token);
+                read > 0;
+                read = await stream.ReadAsync(buffer, token)
+            )
             {
                 bytes.Write(buffer, 0, read);
                 if (!toEnd && Parse(bytes.ToArray(), atEnd: false) is { } whole)
@@ -91,7 +103,10 @@ internal static class RawRequest
 
         if (headers.TryGetValue("Transfer-Encoding", out var encoding) && encoding == "chunked")
             return Unchunk(rest) is { } joined ? new RawResponse(status, headers, joined) : null;
-        if (headers.TryGetValue("Content-Length", out var length) && rest.Length >= int.Parse(length, CultureInfo.InvariantCulture))
+        if (
+            headers.TryGetValue("Content-Length", out var length)
+            && rest.Length >= int.Parse(length, CultureInfo.InvariantCulture)
+        )
             return new RawResponse(status, headers, rest[..int.Parse(length, CultureInfo.InvariantCulture)]);
         return atEnd || status is 204 or 304 ? new RawResponse(status, headers, rest) : null;
     }
@@ -105,7 +120,11 @@ internal static class RawRequest
             var line = bytes.AsSpan(position).IndexOf("\r\n"u8);
             if (line < 0)
                 return null;
-            var size = int.Parse(Encoding.ASCII.GetString(bytes, position, line), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+            var size = int.Parse(
+                Encoding.ASCII.GetString(bytes, position, line),
+                NumberStyles.HexNumber,
+                CultureInfo.InvariantCulture
+            );
             position += line + 2;
             if (size == 0)
                 return joined.ToArray();

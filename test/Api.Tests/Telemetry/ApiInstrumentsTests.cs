@@ -24,7 +24,9 @@ public sealed class ApiInstrumentsTests : IAsyncLifetime
                     listener.EnableMeasurementEvents(instrument);
             },
         };
-        _listener.SetMeasurementEventCallback<double>((_, value, attributes, _) => _measured.Enqueue((value, attributes.ToArray().ToDictionary())));
+        _listener.SetMeasurementEventCallback<double>(
+            (_, value, attributes, _) => _measured.Enqueue((value, attributes.ToArray().ToDictionary()))
+        );
         _listener.Start();
     }
 
@@ -60,6 +62,14 @@ public sealed class ApiInstrumentsTests : IAsyncLifetime
         while (!_measured.TryDequeue(out measured))
             await Task.Yield();
         Assert.InRange(measured.Seconds, 0, 60);
-        Assert.Equal(new Dictionary<string, object?> { ["operation"] = operation, ["outcome"] = outcome, ["code"] = code }, measured.Attributes);
+        Assert.Equal(
+            new Dictionary<string, object?>
+            {
+                ["operation"] = operation,
+                ["outcome"] = outcome,
+                ["code"] = code,
+            },
+            measured.Attributes
+        );
     }
 }

@@ -28,7 +28,10 @@ public sealed class TopologyRoutesTests : IAsyncLifetime
         Assert.Equal("/v1/operations/op1", answer.Headers.Location!.OriginalString);
         Assert.Equal([call], Topology.Calls);
         var operation = await _server.GetJsonAsync("/v1/operations/op1");
-        Assert.Equal(("drain", "running"), (operation.GetProperty("kind").GetString(), operation.GetProperty("state").GetString()));
+        Assert.Equal(
+            ("drain", "running"),
+            (operation.GetProperty("kind").GetString(), operation.GetProperty("state").GetString())
+        );
         Assert.Equal("node2", operation.GetProperty("moves")[0].GetProperty("to")[0].GetString());
     }
 
@@ -48,16 +51,28 @@ public sealed class TopologyRoutesTests : IAsyncLifetime
     [InlineData("""{"weigth":2}""")]
     public async Task Wrong_weights(string body)
     {
-        await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/nodes/node1", body), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Patch, "/v1/nodes/node1", body),
+            ErrorCode.InvalidRequest
+        );
         Assert.Empty(Topology.Calls);
     }
 
     [Fact]
     public async Task What_does_not_exist()
     {
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Post, "/v1/nodes/none/drain"), ErrorCode.NodeNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/operations/none"), ErrorCode.OperationNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Delete, "/v1/operations/none"), ErrorCode.OperationNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Post, "/v1/nodes/none/drain"),
+            ErrorCode.NodeNotFound
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/operations/none"),
+            ErrorCode.OperationNotFound
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Delete, "/v1/operations/none"),
+            ErrorCode.OperationNotFound
+        );
     }
 
     [Fact]
@@ -66,6 +81,9 @@ public sealed class TopologyRoutesTests : IAsyncLifetime
         using var answer = await _server.SendJsonAsync(HttpMethod.Patch, "/v1/admin/balancer", """{"enabled":false}""");
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         Assert.False((await _server.GetJsonAsync("/v1/admin/balancer")).GetProperty("enabled").GetBoolean());
-        await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Patch, "/v1/admin/balancer", "{}"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Patch, "/v1/admin/balancer", "{}"),
+            ErrorCode.InvalidRequest
+        );
     }
 }

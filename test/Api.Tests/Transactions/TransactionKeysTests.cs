@@ -56,30 +56,59 @@ public sealed class TransactionKeysTests : IAsyncLifetime
     public async Task Conditions_are_evaluated_at_once()
     {
         var tag = (await GetAsync("a")).Headers.ETag!.Tag;
-        Assert.Equal(HttpStatusCode.NoContent, (await PutAsync("a", "x", request => request.Headers.Add("If-Match", tag))).StatusCode);
-        await Problems.AssertIsAsync(await PutAsync("b", "x", request => request.Headers.Add("If-None-Match", "*")), ErrorCode.VersionMismatch);
-        await Problems.AssertIsAsync(await DeleteAsync("none", request => request.Headers.Add("If-Match", "*")), ErrorCode.VersionMismatch);
-        Assert.Equal(HttpStatusCode.NoContent, (await PutAsync("c", "x", request => request.Headers.Add("If-None-Match", "*"))).StatusCode);
-        await Problems.AssertIsAsync(await PutAsync("c", "x", request => request.Headers.Add("If-None-Match", "*")), ErrorCode.VersionMismatch);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await PutAsync("a", "x", request => request.Headers.Add("If-Match", tag))).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("b", "x", request => request.Headers.Add("If-None-Match", "*")),
+            ErrorCode.VersionMismatch
+        );
+        await Problems.AssertIsAsync(
+            await DeleteAsync("none", request => request.Headers.Add("If-Match", "*")),
+            ErrorCode.VersionMismatch
+        );
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (await PutAsync("c", "x", request => request.Headers.Add("If-None-Match", "*"))).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await PutAsync("c", "x", request => request.Headers.Add("If-None-Match", "*")),
+            ErrorCode.VersionMismatch
+        );
     }
 
     [Fact]
     public async Task Conditional_reads_are_those_of_keys()
     {
         var tag = (await GetAsync("a")).Headers.ETag!.Tag;
-        Assert.Equal(HttpStatusCode.NotModified, (await GetAsync("a", request => request.Headers.Add("If-None-Match", tag))).StatusCode);
-        await Problems.AssertIsAsync(await GetAsync("a", request => request.Headers.Add("If-Match", "\"0000000000000001\"")), ErrorCode.VersionMismatch);
+        Assert.Equal(
+            HttpStatusCode.NotModified,
+            (await GetAsync("a", request => request.Headers.Add("If-None-Match", tag))).StatusCode
+        );
+        await Problems.AssertIsAsync(
+            await GetAsync("a", request => request.Headers.Add("If-Match", "\"0000000000000001\"")),
+            ErrorCode.VersionMismatch
+        );
         await PutAsync("a", "mine");
         Assert.Equal("mine", await TextAsync(await GetAsync("a", request => request.Headers.Add("If-Match", "*"))));
-        var problem = await Problems.AssertIsAsync(await GetAsync("a", request => request.Headers.Add("If-Match", tag)), ErrorCode.VersionMismatch);
+        var problem = await Problems.AssertIsAsync(
+            await GetAsync("a", request => request.Headers.Add("If-Match", tag)),
+            ErrorCode.VersionMismatch
+        );
         Assert.Equal(JsonValueKind.Null, problem.GetProperty("currentVersion").ValueKind);
-        Assert.Equal(HttpStatusCode.OK, (await GetAsync("a", request => request.Headers.Add("If-None-Match", tag))).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.OK,
+            (await GetAsync("a", request => request.Headers.Add("If-None-Match", tag))).StatusCode
+        );
     }
 
     [Fact]
     public async Task A_time_to_live_comes_with_the_commit()
     {
-        await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{_id}/kv/default/a?ttl=1h", request => request.Content = new StringContent("x"));
+        await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{_id}/kv/default/a?ttl=1h", request =>
+            request.Content = new StringContent("x")
+        );
         await _server.SendAsync(HttpMethod.Post, $"/v1/txn/{_id}/commit");
         var history = await _server.GetJsonAsync("/v1/history/default/a");
         Assert.True(history.GetProperty("versions")[0].TryGetProperty("expiresAt", out _));
@@ -101,7 +130,10 @@ public sealed class TransactionKeysTests : IAsyncLifetime
         var second = await JsonAsync(await SendAsync(HttpMethod.Get, $"?limit=2&cursor={cursor}"));
         Assert.Equal(["c"], KeysOf(second));
         Assert.False(second.TryGetProperty("cursor", out _));
-        Assert.Equal(["c", "a1"], KeysOf(await JsonAsync(await SendAsync(HttpMethod.Get, "?limit=2&reverse=true&keysOnly=true"))));
+        Assert.Equal(
+            ["c", "a1"],
+            KeysOf(await JsonAsync(await SendAsync(HttpMethod.Get, "?limit=2&reverse=true&keysOnly=true")))
+        );
         Assert.Equal(["a", "a1"], KeysOf(await JsonAsync(await SendAsync(HttpMethod.Get, "?prefix=a"))));
         Assert.Equal(["a1"], KeysOf(await JsonAsync(await SendAsync(HttpMethod.Get, "?start=a1&end=b"))));
     }
@@ -111,14 +143,22 @@ public sealed class TransactionKeysTests : IAsyncLifetime
     {
         var cursor = (await JsonAsync(await SendAsync(HttpMethod.Get, "?limit=1"))).GetProperty("cursor").GetString();
         var other = await BeginAsync("{}");
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{other}/kv/default?limit=1&cursor={cursor}"), ErrorCode.InvalidRequest);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?limit=1&cursor={cursor}"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{other}/kv/default?limit=1&cursor={cursor}"),
+            ErrorCode.InvalidRequest
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?limit=1&cursor={cursor}"),
+            ErrorCode.InvalidRequest
+        );
     }
 
     [Fact]
     public async Task Scans_come_as_lines_too()
     {
-        var response = await SendAsync(HttpMethod.Get, "?limit=1", request => request.Headers.Add("Accept", "application/x-ndjson"));
+        var response = await SendAsync(HttpMethod.Get, "?limit=1", request =>
+            request.Headers.Add("Accept", "application/x-ndjson")
+        );
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType!.MediaType);
         Assert.Equal("a", JsonDocument.Parse(await TextAsync(response)).RootElement.GetProperty("key").GetString());
         Assert.NotEmpty(Header(response, KeyHeaders.Cursor));
@@ -127,7 +167,12 @@ public sealed class TransactionKeysTests : IAsyncLifetime
     [Fact]
     public async Task Arbitrary_bytes_are_a_key_in_key64()
     {
-        Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Put, "?key64=AP8v", request => request.Content = new StringContent("x"))).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.NoContent,
+            (
+                await SendAsync(HttpMethod.Put, "?key64=AP8v", request => request.Content = new StringContent("x"))
+            ).StatusCode
+        );
         Assert.Equal("x", await TextAsync(await SendAsync(HttpMethod.Get, "?key64=AP8v")));
         Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Delete, "?key64=AP8v")).StatusCode);
         await Problems.AssertIsAsync(await SendAsync(HttpMethod.Get, "?key64=AP8v"), ErrorCode.KeyNotFound);
@@ -146,13 +191,27 @@ public sealed class TransactionKeysTests : IAsyncLifetime
     public async Task Keys_in_the_path_are_their_bytes(string path, string key)
     {
         const string Ending = "Host: x\r\nConnection: close\r\n";
-        var put = await _server.SendRawAsync($"PUT /v1/txn/{_id}/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx");
+        var put = await _server.SendRawAsync(
+            $"PUT /v1/txn/{_id}/kv/default/{path} HTTP/1.1\r\n{Ending}Content-Length: 1\r\n\r\nx"
+        );
         Assert.Equal(204, put.Status);
         Assert.Equal(0, _server.Cluster.Collections);
-        Assert.Equal("x", (await _server.SendRawAsync($"GET http://x/v1/txn/{_id}/kv/default/{path} HTTP/1.1\r\n{Ending}\r\n")).Text);
+        Assert.Equal(
+            "x",
+            (await _server.SendRawAsync($"GET http://x/v1/txn/{_id}/kv/default/{path} HTTP/1.1\r\n{Ending}\r\n")).Text
+        );
         var commit = await _server.SendAsync(HttpMethod.Post, $"/v1/txn/{_id}/commit");
         Assert.Equal(HttpStatusCode.OK, commit.StatusCode);
-        Assert.Equal("x", await TextAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default?key64={System.Buffers.Text.Base64Url.EncodeToString(System.Text.Encoding.UTF8.GetBytes(key))}")));
+        Assert.Equal(
+            "x",
+            await TextAsync(
+                await _server.SendAsync(
+                    HttpMethod.Get,
+                    "/v1/kv/default?key64="
+                        + $"{System.Buffers.Text.Base64Url.EncodeToString(System.Text.Encoding.UTF8.GetBytes(key))}"
+                )
+            )
+        );
     }
 
     [Theory]
@@ -182,31 +241,59 @@ public sealed class TransactionKeysTests : IAsyncLifetime
         var calls = _server.Transactions.Calls;
         foreach (var method in new[] { HttpMethod.Get, HttpMethod.Put, HttpMethod.Delete })
         {
-            await Problems.AssertIsAsync(await SendAsync(method, "/a", request => request.Headers.Add("Idempotency-Key", "1")), ErrorCode.InvalidRequest);
-            await Problems.AssertIsAsync(await SendAsync(method, "/a", request => request.Headers.Add("GrainDb-Consistency", "session")), ErrorCode.InvalidRequest);
-            await Problems.AssertIsAsync(await SendAsync(method, "/a", request => request.Headers.Add("GrainDb-Timeout", "0s")), ErrorCode.InvalidRequest);
+            await Problems.AssertIsAsync(
+                await SendAsync(method, "/a", request => request.Headers.Add("Idempotency-Key", "1")),
+                ErrorCode.InvalidRequest
+            );
+            await Problems.AssertIsAsync(
+                await SendAsync(method, "/a", request => request.Headers.Add("GrainDb-Consistency", "session")),
+                ErrorCode.InvalidRequest
+            );
+            await Problems.AssertIsAsync(
+                await SendAsync(method, "/a", request => request.Headers.Add("GrainDb-Timeout", "0s")),
+                ErrorCode.InvalidRequest
+            );
         }
 
         Assert.Equal(calls, _server.Transactions.Calls);
     }
 
     [Fact]
-    public async Task A_value_above_the_limit_is_413() => await Problems.AssertIsAsync(
-        await SendAsync(HttpMethod.Put, "/a", request => request.Content = new ByteArrayContent(new byte[1024 * 1024 + 1])), ErrorCode.ValueTooLarge);
+    public async Task A_value_above_the_limit_is_413() =>
+        await Problems.AssertIsAsync(
+            await SendAsync(HttpMethod.Put, "/a", request =>
+                request.Content = new ByteArrayContent(new byte[1024 * 1024 + 1])
+            ),
+            ErrorCode.ValueTooLarge
+        );
 
     [Fact]
     public async Task What_the_store_refuses_is_translated()
     {
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{_id}/kv/cache/a"), ErrorCode.UnsupportedForFamily);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{_id}/kv/cache/a"), ErrorCode.UnsupportedForFamily);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{_id}/kv/nowhere"), ErrorCode.KeyspaceNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{_id}/kv/cache/a"),
+            ErrorCode.UnsupportedForFamily
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{_id}/kv/cache/a"),
+            ErrorCode.UnsupportedForFamily
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{_id}/kv/nowhere"),
+            ErrorCode.KeyspaceNotFound
+        );
         var readOnly = await BeginAsync("""{"readOnly":true}""");
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{readOnly}/kv/default/a"), ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{readOnly}/kv/default/a"),
+            ErrorCode.InvalidRequest
+        );
     }
 
-    private static string Header(HttpResponseMessage response, string name) => response.Headers.GetValues(name).Single();
+    private static string Header(HttpResponseMessage response, string name) =>
+        response.Headers.GetValues(name).Single();
 
-    private static Task<string> TextAsync(HttpResponseMessage response) => response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+    private static Task<string> TextAsync(HttpResponseMessage response) =>
+        response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
     private static async Task<JsonElement> JsonAsync(HttpResponseMessage response)
     {
@@ -214,24 +301,35 @@ public sealed class TransactionKeysTests : IAsyncLifetime
         return await ApiServer.ReadJsonAsync(response);
     }
 
-    private static List<string?> KeysOf(JsonElement page) => [.. page.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())];
+    private static List<string?> KeysOf(JsonElement page) =>
+        [.. page.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())];
 
     private async Task<string> BeginAsync(string body) =>
-        (await ApiServer.ReadJsonAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", body))).GetProperty("id").GetString()!;
+        (await ApiServer.ReadJsonAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", body)))
+            .GetProperty("id")
+            .GetString()!;
 
     private Task<HttpResponseMessage> PutOutsideAsync(string key, string value) =>
-        _server.SendAsync(HttpMethod.Put, $"/v1/kv/default/{key}", request => request.Content = new StringContent(value));
+        _server.SendAsync(HttpMethod.Put, $"/v1/kv/default/{key}", request =>
+            request.Content = new StringContent(value)
+        );
 
-    private Task<HttpResponseMessage> GetAsync(string key, Action<HttpRequestMessage>? with = null) => SendAsync(HttpMethod.Get, $"/{key}", with);
+    private Task<HttpResponseMessage> GetAsync(string key, Action<HttpRequestMessage>? with = null) =>
+        SendAsync(HttpMethod.Get, $"/{key}", with);
 
-    private Task<HttpResponseMessage> DeleteAsync(string key, Action<HttpRequestMessage>? with = null) => SendAsync(HttpMethod.Delete, $"/{key}", with);
+    private Task<HttpResponseMessage> DeleteAsync(string key, Action<HttpRequestMessage>? with = null) =>
+        SendAsync(HttpMethod.Delete, $"/{key}", with);
 
-    private Task<HttpResponseMessage> PutAsync(string key, string value, Action<HttpRequestMessage>? with = null) => SendAsync(HttpMethod.Put, $"/{key}", request =>
-    {
-        request.Content = new StringContent(value);
-        with?.Invoke(request);
-    });
+    private Task<HttpResponseMessage> PutAsync(string key, string value, Action<HttpRequestMessage>? with = null) =>
+        SendAsync(HttpMethod.Put, $"/{key}", request =>
+        {
+            request.Content = new StringContent(value);
+            with?.Invoke(request);
+        });
 
-    private Task<HttpResponseMessage> SendAsync(HttpMethod method, string rest, Action<HttpRequestMessage>? with = null) =>
-        _server.SendAsync(method, $"/v1/txn/{_id}/kv/default{rest}", with);
+    private Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        string rest,
+        Action<HttpRequestMessage>? with = null
+    ) => _server.SendAsync(method, $"/v1/txn/{_id}/kv/default{rest}", with);
 }

@@ -29,7 +29,10 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
         Assert.Equal($"/v1/txn/{id}", response.Headers.Location!.ToString());
         Assert.True(Timestamp.TryParse(begun.GetProperty("readTimestamp").GetString(), out _));
         Assert.Equal("2026-01-01T00:00:30.000Z", begun.GetProperty("expiresAt").GetString());
-        Assert.Equal(new TransactionOptions(Isolation: null, ReadOnly: false, Timestamp.Zero, TimeSpan.FromSeconds(30)), _server.Transactions.LastOptions);
+        Assert.Equal(
+            new TransactionOptions(Isolation: null, ReadOnly: false, Timestamp.Zero, TimeSpan.FromSeconds(30)),
+            _server.Transactions.LastOptions
+        );
         Assert.Equal("active", (await StateAsync(id)).GetProperty("status").GetString());
     }
 
@@ -37,12 +40,26 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     public async Task What_a_transaction_shall_be_reaches_the_store()
     {
         var response = await _server.SendJsonAsync(
-            HttpMethod.Post, "/v1/txn", """{"isolation":"serializable","readOnly":true,"asOf":"00000000000000ff","timeout":"5s"}""");
+            HttpMethod.Post,
+            "/v1/txn",
+            """{"isolation":"serializable","readOnly":true,"asOf":"00000000000000ff","timeout":"5s"}"""
+        );
         Assert.Equal(HttpStatusCode.Created, response.StatusCode);
-        Assert.Equal(new TransactionOptions(IsolationLevel.Serializable, ReadOnly: true, new Timestamp(255), TimeSpan.FromSeconds(5)), _server.Transactions.LastOptions);
+        Assert.Equal(
+            new TransactionOptions(
+                IsolationLevel.Serializable,
+                ReadOnly: true,
+                new Timestamp(255),
+                TimeSpan.FromSeconds(5)
+            ),
+            _server.Transactions.LastOptions
+        );
         await _server.SendAsync(HttpMethod.Post, "/v1/txn", request => request.Headers.Add("GrainDb-Timeout", "2s"));
         Assert.Equal(TimeSpan.FromSeconds(2), _server.Transactions.LastTimeout);
-        Assert.Equal(HttpStatusCode.Created, (await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", "{}")).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.Created,
+            (await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", "{}")).StatusCode
+        );
     }
 
     [Theory]
@@ -61,7 +78,10 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     [InlineData("{", "line 1")]
     public async Task A_wrong_beginning_says_what_is_wrong(string body, string why)
     {
-        var problem = await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", body), ErrorCode.InvalidRequest);
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Post, "/v1/txn", body),
+            ErrorCode.InvalidRequest
+        );
         Assert.Contains(why, problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         Assert.Equal(0, _server.Transactions.Calls);
     }
@@ -76,9 +96,15 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         var version = (await ApiServer.ReadJsonAsync(response)).GetProperty("commitTimestamp").GetString();
         Assert.Equal(version, Header(response, KeyHeaders.CommitTimestamp));
-        Assert.Equal(SessionToken.Format(new Timestamp(Convert.ToUInt64(version, 16))), Header(response, KeyHeaders.Session));
+        Assert.Equal(
+            SessionToken.Format(new Timestamp(Convert.ToUInt64(version, 16))),
+            Header(response, KeyHeaders.Session)
+        );
         foreach (var key in new[] { "a", "b" })
-            Assert.Equal($"\"{version}\"", (await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default/{key}")).Headers.ETag!.Tag);
+            Assert.Equal(
+                $"\"{version}\"",
+                (await _server.SendAsync(HttpMethod.Get, $"/v1/kv/default/{key}")).Headers.ETag!.Tag
+            );
         var state = await StateAsync(id);
         Assert.Equal("committed", state.GetProperty("status").GetString());
         Assert.Equal(version, state.GetProperty("commitTimestamp").GetString());
@@ -102,15 +128,22 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
         var (first, second) = (await BeginAsync(), await BeginAsync());
         await PutAsync(first, "a", "1");
         await PutAsync(second, "a", "2");
-        await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{second}/kv/default?key64=_w", request => request.Content = new StringContent("2"));
-        await _server.SendAsync(HttpMethod.Put, "/v1/kv/default?key64=_w", request => request.Content = new StringContent("1"));
+        await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{second}/kv/default?key64=_w", request =>
+            request.Content = new StringContent("2")
+        );
+        await _server.SendAsync(HttpMethod.Put, "/v1/kv/default?key64=_w", request =>
+            request.Content = new StringContent("1")
+        );
         Assert.Equal(HttpStatusCode.OK, (await PostAsync($"{first}/commit")).StatusCode);
         var response = await PostAsync($"{second}/commit");
         var problem = await Problems.AssertIsAsync(response, ErrorCode.TransactionConflict);
         Assert.Equal("notApplied", problem.GetProperty("outcome").GetString());
         Assert.True(problem.GetProperty("retryable").GetBoolean());
         Assert.Null(response.Headers.RetryAfter);
-        Assert.Equal("""[{"keyspace":"default","key":"a"},{"keyspace":"default","key64":"_w"}]""", problem.GetProperty("keys").GetRawText());
+        Assert.Equal(
+            """[{"keyspace":"default","key":"a"},{"keyspace":"default","key64":"_w"}]""",
+            problem.GetProperty("keys").GetRawText()
+        );
         Assert.Equal("aborted", (await StateAsync(second)).GetProperty("status").GetString());
         await Problems.AssertIsAsync(await PostAsync($"{second}/commit"), ErrorCode.TransactionExpired);
     }
@@ -122,7 +155,10 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
         await PutAsync(id, "a", "1");
         Assert.Equal(HttpStatusCode.NoContent, (await PostAsync($"{id}/rollback")).StatusCode);
         Assert.Equal(HttpStatusCode.NoContent, (await PostAsync($"{id}/rollback")).StatusCode);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a"), ErrorCode.KeyNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a"),
+            ErrorCode.KeyNotFound
+        );
         var state = await StateAsync(id);
         Assert.Equal("aborted", state.GetProperty("status").GetString());
         Assert.Equal("Rolled back.", state.GetProperty("reason").GetString());
@@ -147,7 +183,12 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     [InlineData(TransactionStatus.Unknown, "unknown")]
     public async Task Every_status_has_its_name(TransactionStatus status, string name)
     {
-        _server.Transactions.NextView = new TransactionView(new TransactionId(new Timestamp(1), 2), status, new Timestamp(255), status == TransactionStatus.Committed ? null : "Because.");
+        _server.Transactions.NextView = new TransactionView(
+            new TransactionId(new Timestamp(1), 2),
+            status,
+            new Timestamp(255),
+            status == TransactionStatus.Committed ? null : "Because."
+        );
         var state = await StateAsync(Unknown);
         Assert.Equal(name, state.GetProperty("status").GetString());
         Assert.Equal(status == TransactionStatus.Committed, state.TryGetProperty("commitTimestamp", out _));
@@ -159,7 +200,10 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     {
         foreach (var path in new[] { $"{Unknown}/commit", $"{Unknown}/rollback", $"{Unknown}/keepalive" })
             await Problems.AssertIsAsync(await PostAsync(path), ErrorCode.TransactionNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{Unknown}"), ErrorCode.TransactionNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{Unknown}"),
+            ErrorCode.TransactionNotFound
+        );
     }
 
     [Theory]
@@ -173,8 +217,14 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     {
         foreach (var path in new[] { $"/v1/txn/{id}/commit", $"/v1/txn/{id}/rollback", $"/v1/txn/{id}/keepalive" })
             await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Post, path), ErrorCode.TransactionNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{id}/kv/default/a"), ErrorCode.TransactionNotFound);
-        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{id}/kv/default/a"), ErrorCode.TransactionNotFound);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Get, $"/v1/txn/{id}/kv/default/a"),
+            ErrorCode.TransactionNotFound
+        );
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Put, $"/v1/txn/{id}/kv/default/a"),
+            ErrorCode.TransactionNotFound
+        );
         Assert.Equal(0, _server.Transactions.Calls);
     }
 
@@ -185,15 +235,28 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
     [InlineData("GrainDb-Session", "x", ErrorCode.InvalidRequest)]
     public async Task Headers_that_cannot_be_honoured_are_refused(string name, string value, ErrorCode code)
     {
-        foreach (var path in new[] { "/v1/txn", $"/v1/txn/{Unknown}/commit", $"/v1/txn/{Unknown}/rollback", $"/v1/txn/{Unknown}/keepalive" })
-            await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Post, path, request => request.Headers.Add(name, value)), code);
-        await Problems.AssertIsAsync(
-            await _server.SendAsync(HttpMethod.Post, "/v1/transact", request =>
+        foreach (
+            var path in new[]
+            {
+                "/v1/txn",
+                $"/v1/txn/{Unknown}/commit",
+                $"/v1/txn/{Unknown}/rollback",
+                $"/v1/txn/{Unknown}/keepalive",
+            }
+        )
+            await Problems.AssertIsAsync(
+                await _server.SendAsync(HttpMethod.Post, path, request => request.Headers.Add(name, value)),
+                code
+            );
+        await Problems.AssertIsAsync(await _server.SendAsync(HttpMethod.Post, "/v1/transact", request =>
             {
                 request.Headers.Add(name, value);
-                request.Content = new StringContent("""{"reads":[{"keyspace":"default","key":"a"}]}""", System.Text.Encoding.UTF8, "application/json");
-            }),
-            code);
+                request.Content = new StringContent(
+                    """{"reads":[{"keyspace":"default","key":"a"}]}""",
+                    System.Text.Encoding.UTF8,
+                    "application/json"
+                );
+            }), code);
         Assert.Equal(0, _server.Transactions.Calls);
     }
 
@@ -203,25 +266,40 @@ public sealed class TransactionRoutesTests : IAsyncLifetime
         foreach (var path in new[] { "commit", "rollback", "keepalive" })
         {
             await Problems.AssertIsAsync(await PostAsync($"{Unknown}/{path}?force=true"), ErrorCode.InvalidRequest);
-            await Problems.AssertIsAsync(await _server.SendJsonAsync(HttpMethod.Post, $"/v1/txn/{Unknown}/{path}", """{"force":true}"""), ErrorCode.InvalidRequest);
             await Problems.AssertIsAsync(
-                await _server.SendAsync(HttpMethod.Post, $"/v1/txn/{Unknown}/{path}", request => request.Content = new StringContent("force=true")),
-                ErrorCode.UnsupportedMediaType);
+                await _server.SendJsonAsync(HttpMethod.Post, $"/v1/txn/{Unknown}/{path}", """{"force":true}"""),
+                ErrorCode.InvalidRequest
+            );
+            await Problems.AssertIsAsync(
+                await _server.SendAsync(HttpMethod.Post, $"/v1/txn/{Unknown}/{path}", request =>
+                    request.Content = new StringContent("force=true")
+                ),
+                ErrorCode.UnsupportedMediaType
+            );
         }
 
         Assert.Equal(0, _server.Transactions.Calls);
         var id = await BeginAsync();
-        Assert.Equal(HttpStatusCode.OK, (await _server.SendJsonAsync(HttpMethod.Post, $"/v1/txn/{id}/commit", "{}")).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.OK,
+            (await _server.SendJsonAsync(HttpMethod.Post, $"/v1/txn/{id}/commit", "{}")).StatusCode
+        );
     }
 
-    private static string Header(HttpResponseMessage response, string name) => response.Headers.GetValues(name).Single();
+    private static string Header(HttpResponseMessage response, string name) =>
+        response.Headers.GetValues(name).Single();
 
-    private async Task<string> BeginAsync() => (await ApiServer.ReadJsonAsync(await _server.SendAsync(HttpMethod.Post, "/v1/txn"))).GetProperty("id").GetString()!;
+    private async Task<string> BeginAsync() =>
+        (await ApiServer.ReadJsonAsync(await _server.SendAsync(HttpMethod.Post, "/v1/txn")))
+            .GetProperty("id")
+            .GetString()!;
 
     private Task<JsonElement> StateAsync(string id) => _server.GetJsonAsync($"/v1/txn/{id}");
 
     private Task<HttpResponseMessage> PostAsync(string path) => _server.SendAsync(HttpMethod.Post, $"/v1/txn/{path}");
 
     private Task<HttpResponseMessage> PutAsync(string id, string key, string value) =>
-        _server.SendAsync(HttpMethod.Put, $"/v1/txn/{id}/kv/default/{key}", request => request.Content = new StringContent(value));
+        _server.SendAsync(HttpMethod.Put, $"/v1/txn/{id}/kv/default/{key}", request =>
+            request.Content = new StringContent(value)
+        );
 }

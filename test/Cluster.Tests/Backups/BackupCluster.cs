@@ -8,7 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Cluster.Tests.Backups;
 
 /// <summary>A cluster whose nodes share a directory of backups. Its last node runs the jobs.</summary>
-internal sealed class BackupCluster(GrainDbCluster cluster, RecordedService service, string directory) : IAsyncDisposable
+internal sealed class BackupCluster(GrainDbCluster cluster, RecordedService service, string directory)
+    : IAsyncDisposable
 {
     public GrainDbCluster Cluster => cluster;
 
@@ -30,29 +31,46 @@ internal sealed class BackupCluster(GrainDbCluster cluster, RecordedService serv
     public static async Task<BackupCluster> StartAsync(int nodes, TestDirectory backups)
     {
         var service = new RecordedService();
-        var options = new GrainDbClusterOptions { Nodes = nodes, Patience = Hanging.Limit, ConfigureNode = silo => silo.Services.AddSingleton<ISagaService>(service) };
-        return new(await GrainDbCluster.StartAsync(ClusterPlan.For(options) with { ServesHttp = false }), service, backups.Path);
+        var options = new GrainDbClusterOptions
+        {
+            Nodes = nodes,
+            Patience = Hanging.Limit,
+            ConfigureNode = silo => silo.Services.AddSingleton<ISagaService>(service),
+        };
+        return new(
+            await GrainDbCluster.StartAsync(ClusterPlan.For(options) with { ServesHttp = false }),
+            service,
+            backups.Path
+        );
     }
 
-    public async Task<BackupJob> BeginAsync(BackupRequest request) => (await Backups.BeginBackupAsync(request, null, Cancellation)).Job;
+    public async Task<BackupJob> BeginAsync(BackupRequest request) =>
+        (await Backups.BeginBackupAsync(request, null, Cancellation)).Job;
 
-    public async Task<BackupJob> BeginAsync(RestoreRequest request) => (await Backups.BeginRestoreAsync(request, null, Cancellation)).Job;
+    public async Task<BackupJob> BeginAsync(RestoreRequest request) =>
+        (await Backups.BeginRestoreAsync(request, null, Cancellation)).Job;
 
     public async Task BackUpAsync(BackupRequest request) => Assert.Null(await ErrorOfAsync(await BeginAsync(request)));
 
-    public async Task RestoreAsync(RestoreRequest request) => Assert.Null(await ErrorOfAsync(await BeginAsync(request)));
+    public async Task RestoreAsync(RestoreRequest request) =>
+        Assert.Null(await ErrorOfAsync(await BeginAsync(request)));
 
     /// <summary>Waits for the end of a job.</summary>
     public async Task<string?> ErrorOfAsync(BackupJob job)
     {
-        await cluster.UntilAsync(async () => (job = (await Backups.GetJobAsync(job.Id, Cancellation))!).State != BackupJobState.Running);
+        await cluster.UntilAsync(async () =>
+            (job = (await Backups.GetJobAsync(job.Id, Cancellation))!).State != BackupJobState.Running
+        );
         return job.Error;
     }
 
     /// <summary>Begins a backup, and holds it at its first write while something else happens.</summary>
     public async Task<BackupJob> WhileHeldAsync(BackupRequest request, Func<BackupJob, Task> meanwhile)
     {
-        var (came, goesOn) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var (came, goesOn) = (
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+            new TaskCompletionSource()
+        );
         GrainDbCluster.FilesOf(cluster.Nodes[^1]).Disturbance = (path, _) =>
         {
             if (path.EndsWith(".partial", StringComparison.Ordinal) && came.TrySetResult())

@@ -31,7 +31,9 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _nodes = await BackupCluster.StartAsync(1, _backups);
-        await Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "shop", Retention = TimeSpan.FromMinutes(2) }, Cancellation);
+        await Cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = "shop", Retention = TimeSpan.FromMinutes(2) }, Cancellation);
         foreach (var key in (string[])["a", "m", "z"])
             Assert.Null((await Cluster.PutAsync(0, "shop", key, new string('x', 300_000))).Failure); // a page each
     }
@@ -57,13 +59,29 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await Cluster.UntilAsync(async () => await range.CollectGarbageAsync() > deleted);
 
         // The range is also split between two pages.
-        Assert.Null(await _nodes.ErrorOfAsync(await _nodes.WhileHeldAsync(new("next", Since: "full"), _ => Cluster.View(0).SplitAsync(Shop, "c"u8.ToArray(), Cancellation))));
+        Assert.Null(
+            await _nodes.ErrorOfAsync(
+                await _nodes.WhileHeldAsync(new("next", Since: "full"), _ =>
+                    Cluster.View(0).SplitAsync(Shop, "c"u8.ToArray(), Cancellation)
+                )
+            )
+        );
 
         await _nodes.RestoreAsync(new("next", Keyspace: "shop", As: "now"));
         await _nodes.RestoreAsync(new("next", before, "shop", "before"));
-        Assert.Equal((true, true, false, true), (await HasAsync("now", "a"), await HasAsync("now", "m"), await HasAsync("now", "z"), await HasAsync("before", "z")));
+        Assert.Equal(
+            (true, true, false, true),
+            (
+                await HasAsync("now", "a"),
+                await HasAsync("now", "m"),
+                await HasAsync("now", "z"),
+                await HasAsync("before", "z")
+            )
+        );
         Assert.Equal(ErrorCode.SnapshotTooOld, (await Cluster.GetAsync(0, "now", "z", before)).Failure?.Code);
-        await AssertRefusedAsync(ErrorCode.SnapshotTooOld, () => _nodes.BeginAsync(new RestoreRequest("next", deleted, "shop", "gap")));
+        await AssertRefusedAsync(ErrorCode.SnapshotTooOld, () =>
+            _nodes.BeginAsync(new RestoreRequest("next", deleted, "shop", "gap"))
+        );
     }
 
     [Fact]
@@ -100,11 +118,23 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         var restore = await BeginEndlessAsync(new("a"), "shop");
         await _nodes.Backups.CancelAsync(restore.Id, Cancellation);
 
-        await Cluster.UntilAsync(() => Task.FromResult(Meta.FindKeyspace("shop") is null && SystemKeyspaces.Later.All(own => Meta.FindActive(own.Name) is not null)));
+        await Cluster.UntilAsync(() =>
+            Task.FromResult(
+                Meta.FindKeyspace("shop") is null
+                    && SystemKeyspaces.Later.All(own => Meta.FindActive(own.Name) is not null)
+            )
+        );
         await Cluster.UntilAsync(() => Task.FromResult(Meta.BackupJobs.Any(row => row.AreDefaultsBack)));
         Assert.False(await HasAsync("default", "a"));
         Assert.NotNull(Meta.FindActive("cache"));
-        await Cluster.UntilAsync(async () => (await Cluster.Service<SagaDefinitions>(0).ReadAsync(ProcessOrder.DefinitionName, 1, GrainDbCluster.Timeout, Cancellation)).Failure is null);
+        await Cluster.UntilAsync(async () =>
+            (
+                await Cluster
+                    .Service<SagaDefinitions>(0)
+                    .ReadAsync(ProcessOrder.DefinitionName, 1, GrainDbCluster.Timeout, Cancellation)
+            ).Failure
+                is null
+        );
         await _nodes.RestoreAsync(new("a"));
         Assert.True(await HasAsync("shop", "z"));
     }
@@ -126,8 +156,13 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await _nodes.BackUpAsync(new("next", Since: "full"));
 
         var directory = new BackupDirectory(Cluster.Service<IWalFileSystem>(0), _backups.Path);
-        var saved = SavedKeyspace.At(directory.ChainOf(directory.Open("next")), at).Single(one => one.Part.Keyspace.Name == "log");
-        Assert.Equal([at, atFloor, kept], saved.ReadBetween(floor, at).SelectMany(block => block).Select(row => row.Version.Timestamp));
+        var saved = SavedKeyspace
+            .At(directory.ChainOf(directory.Open("next")), at)
+            .Single(one => one.Part.Keyspace.Name == "log");
+        Assert.Equal(
+            [at, atFloor, kept],
+            saved.ReadBetween(floor, at).SelectMany(block => block).Select(row => row.Version.Timestamp)
+        );
         await _nodes.RestoreAsync(new("next", Keyspace: "shop", As: "copy"));
         Assert.True(await HasAsync("copy", "z"));
         Assert.Equal(ErrorCode.SnapshotTooOld, (await Cluster.GetAsync(0, "copy", "z", floor)).Failure?.Code);
@@ -144,8 +179,16 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await Cluster.Keyspaces(0).DeleteAsync("shop", Cancellation);
         await _nodes.BackUpAsync(new("next", Since: "full"));
 
-        Assert.Matches("'shop'.*'full'", (await Assert.ThrowsAsync<GrainDbException>(() => _nodes.BeginAsync(new RestoreRequest("next", at)))).Message);
-        Assert.Matches("'default' has keys", await _nodes.ErrorOfAsync(await _nodes.BeginAsync(new RestoreRequest("next"))));
+        Assert.Matches(
+            "'shop'.*'full'",
+            (
+                await Assert.ThrowsAsync<GrainDbException>(() => _nodes.BeginAsync(new RestoreRequest("next", at)))
+            ).Message
+        );
+        Assert.Matches(
+            "'default' has keys",
+            await _nodes.ErrorOfAsync(await _nodes.BeginAsync(new RestoreRequest("next")))
+        );
         Assert.True((await Cluster.GetAsync(0, "default", "k", at)).Found);
     }
 
@@ -161,35 +204,67 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await _nodes.RestoreAsync(new("first", Keyspace: "default", As: "shop"));
 
         Assert.Equal(ErrorCode.SnapshotTooOld, (await ScanAsync(old.ResumeKey)).Failure?.Code);
-        Assert.Equal("c"u8.ToArray(), Assert.Single((await ScanAsync((await ScanAsync(null)).ResumeKey)).Items).Key.ToArray());
+        Assert.Equal(
+            "c"u8.ToArray(),
+            Assert.Single((await ScanAsync((await ScanAsync(null)).ResumeKey)).Items).Key.ToArray()
+        );
 
         await _nodes.BackUpAsync(new("second"));
         await _nodes.RestoreAsync(new("second", at, "shop", "again"));
         Assert.Equal((true, false), (await HasAsync("again", "c"), await HasAsync("again", "d")));
 
         ValueTask<ScanResult> ScanAsync(byte[]? resume) =>
-            Cluster.Keys(0).ScanAsync("shop", new(default, null, at, Limit: 1, Reverse: false, KeysOnly: true, resume), ReadConsistency.Linearizable, GrainDbCluster.Timeout, Cancellation);
+            Cluster
+                .Keys(0)
+                .ScanAsync(
+                    "shop",
+                    new(default, null, at, Limit: 1, Reverse: false, KeysOnly: true, resume),
+                    ReadConsistency.Linearizable,
+                    GrainDbCluster.Timeout,
+                    Cancellation
+                );
     }
 
     private async Task<Timestamp> DeleteAsync(string keyspace, string key)
     {
         var delete = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", default, null);
-        return (await Cluster.Keys(0).WriteAsync(keyspace, delete, new WriteOptions(WriteLevel.Quorum, null), GrainDbCluster.Timeout, Cancellation)).Version;
+        return (
+            await Cluster
+                .Keys(0)
+                .WriteAsync(
+                    keyspace,
+                    delete,
+                    new WriteOptions(WriteLevel.Quorum, null),
+                    GrainDbCluster.Timeout,
+                    Cancellation
+                )
+        ).Version;
     }
 
-    /// <summary>Begins a restore that stands still after its first block, and checks that clients can neither see nor take its keyspace.</summary>
+    /// <summary>
+    /// Begins a restore that stands still after its first block, and checks that clients can neither see nor take its
+    /// keyspace.
+    /// </summary>
     private async Task<BackupJob> BeginEndlessAsync(RestoreRequest request, string keyspace)
     {
         (var usual, _nodes.Options.BackupBytesPerSecond) = (_nodes.Options.BackupBytesPerSecond, 1);
         var job = await _nodes.BeginAsync(request);
-        await Cluster.UntilAsync(() => Task.FromResult(Meta.FindKeyspace(keyspace) is { State: not KeyspaceState.Creating }));
+        await Cluster.UntilAsync(() =>
+            Task.FromResult(Meta.FindKeyspace(keyspace) is { State: not KeyspaceState.Creating })
+        );
         _nodes.Options.BackupBytesPerSecond = usual;
         var range = Meta.FindKeyspace(keyspace)!.Ranges[0];
         Assert.True(Timestamp.TryParse(job.Timestamp, out var at));
         var imported = new RangeExport([], Timestamp.Max, Timestamp.Zero, at, ChangesOnly: false, range.Generation);
-        await Cluster.UntilAsync(async () => !(await Cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Id.Value).ExportAsync(imported)).Versions.IsEmpty);
+        await Cluster.UntilAsync(async () =>
+            !(await Cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Id.Value).ExportAsync(imported))
+                .Versions
+                .IsEmpty
+        );
         Assert.Equal(ErrorCode.KeyspaceNotFound, (await Cluster.GetAsync(0, keyspace, "a")).Failure?.Code);
-        await AssertRefusedAsync(ErrorCode.Unavailable, () => Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = keyspace }, Cancellation));
+        await AssertRefusedAsync(ErrorCode.Unavailable, () =>
+            Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = keyspace }, Cancellation)
+        );
         return job;
     }
 
@@ -200,5 +275,6 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         return read.Found;
     }
 
-    private static async Task AssertRefusedAsync(ErrorCode code, Func<Task> request) => Assert.Equal(code, (await Assert.ThrowsAsync<GrainDbException>(request)).Failure.Code);
+    private static async Task AssertRefusedAsync(ErrorCode code, Func<Task> request) =>
+        Assert.Equal(code, (await Assert.ThrowsAsync<GrainDbException>(request)).Failure.Code);
 }

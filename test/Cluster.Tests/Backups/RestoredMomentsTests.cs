@@ -47,17 +47,29 @@ public sealed class RestoredMomentsTests : IDisposable
         _isStopped = true;
         await load;
 
-        foreach (var at in (Timestamp[])[.. commits[..30].Shuffle().Take(2), .. commits[inFull..].Shuffle().Take(2), Timestamp.Zero])
+        foreach (
+            var at in (Timestamp[])
+                [.. commits[..30].Shuffle().Take(2), .. commits[inFull..].Shuffle().Take(2), Timestamp.Zero]
+        )
         {
             var name = $"bank-{Guid.NewGuid():N}";
             var job = await nodes.BeginAsync(new RestoreRequest("next", at, "bank", name));
             Assert.Null(await nodes.ErrorOfAsync(job));
-            Assert.True(Timestamp.TryParse(job.Timestamp, out var moment) && (at.IsZero ? moment >= commits.Max() : moment == at));
+            Assert.True(
+                Timestamp.TryParse(job.Timestamp, out var moment)
+                    && (at.IsZero ? moment >= commits.Max() : moment == at)
+            );
             var sum = 0L;
             foreach (var account in Accounts)
             {
-                Assert.Equal((await HistoryAsync(cluster, "bank", account)).Where(old => old.Version <= moment), await HistoryAsync(cluster, name, account));
-                sum += long.Parse(await new TransactionClient(cluster, name).GetAsync(1, account) ?? "0", CultureInfo.InvariantCulture);
+                Assert.Equal(
+                    (await HistoryAsync(cluster, "bank", account)).Where(old => old.Version <= moment),
+                    await HistoryAsync(cluster, name, account)
+                );
+                sum += long.Parse(
+                    await new TransactionClient(cluster, name).GetAsync(1, account) ?? "0",
+                    CultureInfo.InvariantCulture
+                );
             }
 
             Assert.Equal(0, sum);
@@ -78,15 +90,25 @@ public sealed class RestoredMomentsTests : IDisposable
         var (cluster, sagas) = (nodes.Cluster, new SagaClient(nodes.Cluster));
 
         await nodes.RestoreAsync(new("all", version));
-        await Task.WhenAll(Enumerable.Range(0, 3).Select(node => cluster.Keyspaces(node).ListAsync(Cancellation))); // refreshes their views
+        // Refreshes their views.
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(node => cluster.Keyspaces(node).ListAsync(Cancellation)));
 
         Assert.Equal([(version, "then")], await HistoryAsync(cluster, "default", "k"));
         Assert.Equal(3, (await cluster.Keyspaces(0).GetAsync("default", Cancellation))!.ReplicationFactor);
         var written = (await cluster.PutAsync(0, "default", "k", "anew")).Version;
         Assert.True(written > version);
         Assert.Equal([(written, "anew"), (version, "then")], await HistoryAsync(cluster, "default", "k"));
-        Assert.Equal(["a", "b"], (await new EventualClient(cluster, "carts").ValuesAsync(0, "ada")).Order(StringComparer.Ordinal));
-        var feed = await cluster.Service<IChangeFeed>(0).OpenAsync(new("default", default, new(version, 0, 0), IsConnected: false), GrainDbCluster.Timeout, Cancellation);
+        Assert.Equal(
+            ["a", "b"],
+            (await new EventualClient(cluster, "carts").ValuesAsync(0, "ada")).Order(StringComparer.Ordinal)
+        );
+        var feed = await cluster
+            .Service<IChangeFeed>(0)
+            .OpenAsync(
+                new("default", default, new(version, 0, 0), IsConnected: false),
+                GrainDbCluster.Timeout,
+                Cancellation
+            );
         Assert.Equal(ErrorCode.CursorCompacted, feed.Failure?.Code);
         Assert.True((await sagas.FindAsync(0, "ended")).Summary.HasEnded);
         Assert.Null((await sagas.ActAsync(0, "live", SagaCommandKind.Signal, "go", "{}")).Failure);
@@ -105,7 +127,10 @@ public sealed class RestoredMomentsTests : IDisposable
         var carts = await cluster.CreateEventualAsync("carts", ConflictPolicy.Siblings);
         await carts.PutAsync(0, "ada", "a");
         await carts.PutAsync(0, "ada", "b");
-        await sagas.DefineAsync("waits", """{"steps":[{"name":"only","service":"recorded","action":"do","compensation":"undo","waitFor":"go"}]}""");
+        await sagas.DefineAsync(
+            "waits",
+            """{"steps":[{"name":"only","service":"recorded","action":"do","compensation":"undo","waitFor":"go"}]}"""
+        );
         await sagas.StartAsync(0, "ended", "waits");
         await sagas.StartAsync(0, "live", "waits");
         await FinishAsync("ended");
@@ -127,22 +152,34 @@ public sealed class RestoredMomentsTests : IDisposable
         while (!_isStopped)
         {
             var (pair, amount) = (Accounts.Shuffle().ToArray(), Random.Shared.Next(1, 100));
-            var result = await bank.TransactAsync(node, new TransactRequest { Writes = [bank.Increment(pair[0], -amount), bank.Increment(pair[1], amount)] });
+            var result = await bank.TransactAsync(
+                node,
+                new TransactRequest { Writes = [bank.Increment(pair[0], -amount), bank.Increment(pair[1], amount)] }
+            );
             if (result.Failure is null)
                 _commits.Enqueue(result.CommitTimestamp);
             else
-                Assert.True(result.Failure.Retryable || result.Failure.Outcome != Outcome.NotApplied, result.Failure.ToString());
+                Assert.True(
+                    result.Failure.Retryable || result.Failure.Outcome != Outcome.NotApplied,
+                    result.Failure.ToString()
+                );
         }
     }
 
     /// <summary>Reads in small pages, whose cursors lie before the creation of a restored keyspace.</summary>
-    private static async Task<List<(Timestamp Version, string Value)>> HistoryAsync(GrainDbCluster cluster, string keyspace, string key)
+    private static async Task<List<(Timestamp Version, string Value)>> HistoryAsync(
+        GrainDbCluster cluster,
+        string keyspace,
+        string key
+    )
     {
         var all = new List<(Timestamp Version, string Value)>();
         while (true)
         {
             var query = HistoryQuery.First with { Before = all.LastOrDefault().Version, Limit = 10 };
-            var page = await cluster.Keys(0).HistoryAsync(keyspace, Encoding.UTF8.GetBytes(key), query, GrainDbCluster.Timeout, Cancellation);
+            var page = await cluster
+                .Keys(0)
+                .HistoryAsync(keyspace, Encoding.UTF8.GetBytes(key), query, GrainDbCluster.Timeout, Cancellation);
             Assert.Null(page.Failure);
             all.AddRange(page.Versions.Select(old => (old.Version, Encoding.UTF8.GetString(old.Value.Span))));
             if (!page.HasMore)

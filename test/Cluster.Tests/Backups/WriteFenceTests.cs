@@ -12,7 +12,14 @@ namespace GrainDb.Cluster.Tests.Backups;
 /// <summary>Clients that write while a restore of everything replaces the keyspaces of a new cluster.</summary>
 public sealed class WriteFenceTests : IAsyncLifetime
 {
-    private static readonly KeyWrite Put = new("k"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", default, null);
+    private static readonly KeyWrite Put = new(
+        "k"u8.ToArray(),
+        WriteKind.Put,
+        "v"u8.ToArray(),
+        "text/plain",
+        default,
+        null
+    );
 
     private readonly TestDirectory _backups = new();
     private BackupCluster _nodes = null!;
@@ -38,7 +45,10 @@ public sealed class WriteFenceTests : IAsyncLifetime
     [InlineData("cache")]
     public async Task A_put_that_is_acknowledged_after_the_first_check_fails_the_restore(string keyspace)
     {
-        var error = await RestoreHeldAsync(view => view.RunningJob is not null, async () => Assert.Null(await PutAsync(keyspace)));
+        var error = await RestoreHeldAsync(
+            view => view.RunningJob is not null,
+            async () => Assert.Null(await PutAsync(keyspace))
+        );
 
         Assert.Contains($"'{keyspace}' has keys", error, StringComparison.Ordinal);
         Assert.Null(await PutAsync(keyspace));
@@ -49,35 +59,80 @@ public sealed class WriteFenceTests : IAsyncLifetime
     {
         var (transactions, underWay) = (Cluster.Transactions(0), new WriteFence(Cluster.Service<MetaCache>(0)));
 
-        var error = await RestoreHeldAsync(view => view.IsFenced, async () =>
-        {
-            var whole = await transactions.TransactAsync(new() { Writes = [new("default", Put, Increment: null)] }, GrainDbCluster.Timeout, Cancellation);
-            Assert.All([await PutAsync("default"), await PutAsync("cache"), whole.Failure], failure => Assert.Equal(ErrorCode.Unavailable, failure?.Code));
-            var begun = (await transactions.BeginAsync(new(null, ReadOnly: false, default, TransactionLimits.DefaultDuration), GrainDbCluster.Timeout, Cancellation)).Id;
-            Assert.Null(await transactions.WriteAsync(begun, "default", Put, GrainDbCluster.Timeout, Cancellation));
-            Assert.Equal(Outcome.Unknown, (await transactions.CommitAsync(begun, null, GrainDbCluster.Timeout, Cancellation)).Failure?.Outcome);
-            Assert.Equal(Outcome.Unknown, underWay.Confirm(new WriteResult()).Failure?.Outcome);
-        });
+        var error = await RestoreHeldAsync(
+            view => view.IsFenced,
+            async () =>
+            {
+                var whole = await transactions.TransactAsync(
+                    new() { Writes = [new("default", Put, Increment: null)] },
+                    GrainDbCluster.Timeout,
+                    Cancellation
+                );
+                Assert.All([await PutAsync("default"), await PutAsync("cache"), whole.Failure], failure =>
+                    Assert.Equal(ErrorCode.Unavailable, failure?.Code)
+                );
+                var begun = (
+                    await transactions.BeginAsync(
+                        new(null, ReadOnly: false, default, TransactionLimits.DefaultDuration),
+                        GrainDbCluster.Timeout,
+                        Cancellation
+                    )
+                ).Id;
+                Assert.Null(await transactions.WriteAsync(begun, "default", Put, GrainDbCluster.Timeout, Cancellation));
+                Assert.Equal(
+                    Outcome.Unknown,
+                    (await transactions.CommitAsync(begun, null, GrainDbCluster.Timeout, Cancellation)).Failure?.Outcome
+                );
+                Assert.Equal(Outcome.Unknown, underWay.Confirm(new WriteResult()).Failure?.Outcome);
+            }
+        );
 
         Assert.Null(error);
-        Assert.Equal(Outcome.Unknown, underWay.Confirm(new WriteResult()).Failure?.Outcome); // its answer came only after the restore
+        // Its answer came only after the restore.
+        Assert.Equal(Outcome.Unknown, underWay.Confirm(new WriteResult()).Failure?.Outcome);
         Assert.Null(await PutAsync("default"));
     }
 
-    private async Task<Failure?> PutAsync(string keyspace) => keyspace == "default"
-        ? (await Cluster.PutAsync(0, keyspace, "k", "v")).Failure
-        : (await Cluster.Service<IEventualStore>(0).WriteAsync(
-            keyspace, new() { Key = Put.Key, Kind = EventualWriteKind.Put, Value = Put.Value }, EventualLevel.One, null, GrainDbCluster.Timeout, Cancellation)).Failure;
+    private async Task<Failure?> PutAsync(string keyspace) =>
+        keyspace == "default"
+            ? (await Cluster.PutAsync(0, keyspace, "k", "v")).Failure
+            : (
+                await Cluster
+                    .Service<IEventualStore>(0)
+                    .WriteAsync(
+                        keyspace,
+                        new()
+                        {
+                            Key = Put.Key,
+                            Kind = EventualWriteKind.Put,
+                            Value = Put.Value,
+                        },
+                        EventualLevel.One,
+                        null,
+                        GrainDbCluster.Timeout,
+                        Cancellation
+                    )
+            ).Failure;
 
-    /// <summary>Restores everything, and holds the first write of the meta range after a view while something else happens.</summary>
+    /// <summary>
+    /// Restores everything, and holds the first write of the meta range after a view while something else happens.
+    /// </summary>
     /// <returns>The error of the job.</returns>
     private async Task<string?> RestoreHeldAsync(Func<MetaSnapshot, bool> after, Func<Task> meanwhile)
     {
-        var (came, goesOn) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var (came, goesOn) = (
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
+            new TaskCompletionSource()
+        );
         var meta = Cluster.Service<MetaCache>(0);
         GrainDbCluster.FilesOf(Cluster.Nodes[0]).Disturbance = (path, isSync) =>
         {
-            if (isSync && path.Contains($"/ranges/{RangeId.Meta}/", StringComparison.Ordinal) && after(meta.Current!) && came.TrySetResult())
+            if (
+                isSync
+                && path.Contains($"/ranges/{RangeId.Meta}/", StringComparison.Ordinal)
+                && after(meta.Current!)
+                && came.TrySetResult()
+            )
                 goesOn.Task.Wait();
         };
         BackupJob job;

@@ -23,8 +23,15 @@ public sealed class ChangeFeedTests : IAsyncLifetime
     private readonly LeftWaits _left = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(
-        _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true, (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(_left));
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true,
+            (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(_left)
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -60,10 +67,15 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         await reader.UntilAsync(load.Acknowledged.Max(write => write.Result.Version));
         await _cluster.UntilAsync(() => Task.FromResult(reader is { Restarts: > 3, Repeated: > 0 }));
         await reader.StopAsync();
-        var found = reader.Changes.ToDictionary(change => Encoding.UTF8.GetString(change.Key.Span), change => change.Version);
+        var found = reader.Changes.ToDictionary(
+            change => Encoding.UTF8.GetString(change.Key.Span),
+            change => change.Version
+        );
         Assert.Equal(reader.Changes.Count, found.Count); // every key is written once
         Assert.All(load.Acknowledged, write => Assert.Equal(write.Result.Version, found.GetValueOrDefault(write.Key)));
-        Assert.All(load.Failed.Where(write => write.Result.Failure!.Outcome == Outcome.NotApplied), write => Assert.False(found.ContainsKey(write.Key)));
+        Assert.All(load.Failed.Where(write => write.Result.Failure!.Outcome == Outcome.NotApplied), write =>
+            Assert.False(found.ContainsKey(write.Key))
+        );
     }
 
     [Fact]
@@ -105,7 +117,12 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal(threshold, await range.LeaderOn(range.Order[0])!.Retention.RaiseThresholdAsync(threshold));
 
         await using (var stream = await OpenAsync(0, "old", threshold))
-            Assert.Equal([(after, threshold)], (await stream.NextAsync(Hanging.Limit, Token)).Changes.Select(change => (change.Version, change.Previous)));
+            Assert.Equal(
+                [(after, threshold)],
+                (await stream.NextAsync(Hanging.Limit, Token)).Changes.Select(change =>
+                    (change.Version, change.Previous)
+                )
+            );
         Assert.Equal(ErrorCode.CursorCompacted, (await RefusedAsync("old", threshold.Previous)).Code);
         Assert.Equal(ErrorCode.InvalidRequest, (await RefusedAsync("old", after.Add(TimeSpan.FromMinutes(1)))).Code);
     }
@@ -122,7 +139,8 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         await _cluster.Keyspaces(0).DeleteAsync("again", Token);
         await CreateAsync("again", KeyspacePartitioning.Range, partitions: 1);
 
-        var opening = await Feed(0).OpenAsync(new("again", default, position, IsConnected: false), GrainDbCluster.Timeout, Token);
+        var opening = await Feed(0)
+            .OpenAsync(new("again", default, position, IsConnected: false), GrainDbCluster.Timeout, Token);
         Assert.Equal(ErrorCode.CursorCompacted, opening.Failure!.Code);
     }
 
@@ -140,7 +158,11 @@ public sealed class ChangeFeedTests : IAsyncLifetime
 
         var read = new List<(string, Timestamp)>();
         while (read.Count < written.Count)
-            read.AddRange((await stream.NextAsync(TimeSpan.FromSeconds(10), Token)).Changes.Select(change => (Encoding.UTF8.GetString(change.Key.Span), change.Version)));
+            read.AddRange(
+                (await stream.NextAsync(TimeSpan.FromSeconds(10), Token)).Changes.Select(change =>
+                    (Encoding.UTF8.GetString(change.Key.Span), change.Version)
+                )
+            );
 
         Assert.Equal(written.OrderBy(change => change.Item2), read);
     }
@@ -151,7 +173,9 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         var client = await TransactionClient.CreateAsync(_cluster, "together");
         await using var stream = await OpenAsync(1, "together", from: null);
         var running = Enumerable.Range(0, 3).Select(node => Task.Run(() => TransactAsync(client, node))).ToArray();
-        var committed = (await Task.WhenAll(running)).SelectMany(results => results).ToDictionary(result => result.Transaction, result => result.CommitTimestamp);
+        var committed = (await Task.WhenAll(running))
+            .SelectMany(results => results)
+            .ToDictionary(result => result.Transaction, result => result.CommitTimestamp);
 
         var read = new List<FeedChange>();
         while (read.Count < 3 * committed.Count || stream.Position.CompleteUpTo < committed.Values.Max())
@@ -169,17 +193,27 @@ public sealed class ChangeFeedTests : IAsyncLifetime
 
     private static string KeyOf(FeedChange change) => Encoding.UTF8.GetString(change.Key.Span);
 
-    /// <summary>Writes one key in each of the three ranges, again and again; every second time a check keeps it from happening.</summary>
+    /// <summary>
+    /// Writes one key in each of the three ranges, again and again; every second time a check keeps it from happening.
+    /// </summary>
     private static async Task<List<TransactResult>> TransactAsync(TransactionClient client, int node)
     {
         var committed = new List<TransactResult>();
         for (var i = 0; i < 20; i++)
         {
-            var result = await client.TransactAsync(node, new TransactRequest
-            {
-                Checks = i % 2 == 0 ? [] : [client.Check($"a-{node}", CheckKind.ValueEquals, "never")],
-                Writes = [client.Write($"a-{node}", $"{i}"), client.Write($"k-{node}", $"{i}"), client.Write($"x-{node}", $"{i}")],
-            });
+            var result = await client.TransactAsync(
+                node,
+                new TransactRequest
+                {
+                    Checks = i % 2 == 0 ? [] : [client.Check($"a-{node}", CheckKind.ValueEquals, "never")],
+                    Writes =
+                    [
+                        client.Write($"a-{node}", $"{i}"),
+                        client.Write($"k-{node}", $"{i}"),
+                        client.Write($"x-{node}", $"{i}"),
+                    ],
+                }
+            );
             Assert.Null(result.Failure);
             if (result.Committed)
                 committed.Add(result);
@@ -190,25 +224,55 @@ public sealed class ChangeFeedTests : IAsyncLifetime
 
     private IChangeFeed Feed(int node) => _cluster.Service<IChangeFeed>(node);
 
-    private async Task CreateAsync(string keyspace, KeyspacePartitioning partitioning, int partitions) => await _cluster.Keyspaces(0).CreateAsync(
-        new KeyspaceDescriptor { Name = keyspace, Partitioning = partitioning, Partitions = partitions }, Token);
+    private async Task CreateAsync(string keyspace, KeyspacePartitioning partitioning, int partitions) =>
+        await _cluster
+            .Keyspaces(0)
+            .CreateAsync(
+                new KeyspaceDescriptor
+                {
+                    Name = keyspace,
+                    Partitioning = partitioning,
+                    Partitions = partitions,
+                },
+                Token
+            );
 
     private async Task<IReadOnlyList<RangeDescriptor>> RangesAsync(string keyspace) =>
         (await _cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(keyspace)!.Ranges;
 
     private string? LeaderOf(RangeId range) =>
-        Enumerable.Range(0, 3).Where(node => _cluster.Service<LocalRanges>(node).Find(range) is not null).Select(node => $"Silo_{node}").FirstOrDefault();
+        Enumerable
+            .Range(0, 3)
+            .Where(node => _cluster.Service<LocalRanges>(node).Find(range) is not null)
+            .Select(node => $"Silo_{node}")
+            .FirstOrDefault();
 
     private async Task<IChangeStream> OpenAsync(int node, string keyspace, Timestamp? from, string prefix = "")
     {
-        var opening = await Feed(node).OpenAsync(
-            new(keyspace, Encoding.UTF8.GetBytes(prefix), from is { } after ? new FeedPosition(after, 0, 0) : null, IsConnected: true), GrainDbCluster.Timeout, Token);
+        var opening = await Feed(node)
+            .OpenAsync(
+                new(
+                    keyspace,
+                    Encoding.UTF8.GetBytes(prefix),
+                    from is { } after ? new FeedPosition(after, 0, 0) : null,
+                    IsConnected: true
+                ),
+                GrainDbCluster.Timeout,
+                Token
+            );
         Assert.Null(opening.Failure);
         return opening.Stream!;
     }
 
     private async Task<Failure> RefusedAsync(string keyspace, Timestamp from) =>
-        (await Feed(1).OpenAsync(new(keyspace, default, new FeedPosition(from, 0, 0), IsConnected: true), GrainDbCluster.Timeout, Token)).Failure!;
+        (
+            await Feed(1)
+                .OpenAsync(
+                    new(keyspace, default, new FeedPosition(from, 0, 0), IsConnected: true),
+                    GrainDbCluster.Timeout,
+                    Token
+                )
+        ).Failure!;
 
     /// <summary>Learns when a leader gives up a wait for changes because the one who asked has left.</summary>
     private sealed class LeftWaits : IIncomingGrainCallFilter

@@ -40,7 +40,10 @@ public sealed class ChangeStreamTests
         await using var stream = await OpenAsync(ranges, "a");
 
         Assert.Equal(["a@120/0"], await ReadAsync(stream, 1));
-        Assert.Equal(("a", "b"), (Encoding.ASCII.GetString(left.Asked[0].Start), Encoding.ASCII.GetString(left.Asked[0].End!)));
+        Assert.Equal(
+            ("a", "b"),
+            (Encoding.ASCII.GetString(left.Asked[0].Start), Encoding.ASCII.GetString(left.Asked[0].End!))
+        );
     }
 
     [Fact]
@@ -49,9 +52,8 @@ public sealed class ChangeStreamTests
         var ranges = new FakeRanges("n4");
         var left = new Log(("a", 120));
         var failing = false;
-        ranges.Leader(FakeRanges.Left).Changes = (request, token) => failing && request.Wait > TimeSpan.Zero
-            ? Answer(() => failing = false)
-            : left.AnswerAsync(request, token);
+        ranges.Leader(FakeRanges.Left).Changes = (request, token) =>
+            failing && request.Wait > TimeSpan.Zero ? Answer(() => failing = false) : left.AnswerAsync(request, token);
         ranges.Leader(FakeRanges.Right).Changes = new Log().AnswerAsync;
         await using var stream = await OpenAsync(ranges);
         failing = true;
@@ -73,7 +75,8 @@ public sealed class ChangeStreamTests
         var ranges = new FakeRanges("n4");
         var before = new Log(("a", 110), ("h", 120), ("b", 130)) { Resolved = 130 };
         var lower = new Log(("a", 110), ("b", 130), ("c", 150));
-        ranges.Leader(FakeRanges.Left).Changes = (request, token) => (request.Generation == 3 ? before : lower).AnswerAsync(request, token);
+        ranges.Leader(FakeRanges.Left).Changes = (request, token) =>
+            (request.Generation == 3 ? before : lower).AnswerAsync(request, token);
         ranges.Leader(upper).Changes = new Log(("h", 120), ("i", 140)).AnswerAsync;
         var right = new Log(("x", 115)) { Resolved = 115 };
         ranges.Leader(FakeRanges.Right).Changes = right.AnswerAsync;
@@ -91,9 +94,12 @@ public sealed class ChangeStreamTests
     public async Task A_keyspace_that_was_created_anew_is_another_feed()
     {
         var ranges = new FakeRanges("n4");
-        ranges.Leader(FakeRanges.Left).Changes = (request, _) => new(request.Wait > TimeSpan.Zero
-            ? RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, "it is gone"))
-            : new RangeChangesResult { Resolved = request.After });
+        ranges.Leader(FakeRanges.Left).Changes = (request, _) =>
+            new(
+                request.Wait > TimeSpan.Zero
+                    ? RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, "it is gone"))
+                    : new RangeChangesResult { Resolved = request.After }
+            );
         ranges.Leader(FakeRanges.Right).Changes = new Log().AnswerAsync;
         var only = new RangeId(30);
         await using (var stream = await OpenAsync(ranges))
@@ -106,7 +112,11 @@ public sealed class ChangeStreamTests
             Assert.Equal(ErrorCode.CursorCompacted, (await ending).Code);
         }
 
-        var opening = await ranges.Feed.OpenAsync(Query(Beginning with { Incarnation = FakeRanges.Left.Value }), Budget, Token);
+        var opening = await ranges.Feed.OpenAsync(
+            Query(Beginning with { Incarnation = FakeRanges.Left.Value }),
+            Budget,
+            Token
+        );
         Assert.Equal(ErrorCode.CursorCompacted, opening.Failure!.Code);
     }
 
@@ -117,7 +127,8 @@ public sealed class ChangeStreamTests
     public async Task What_a_range_refuses_at_first_refuses_the_feed(ErrorCode code)
     {
         var ranges = new FakeRanges("n4");
-        ranges.Leader(FakeRanges.Right).Changes = (_, _) => new(RangeChangesResult.Failed(Failure.NotApplied(code, "no")));
+        ranges.Leader(FakeRanges.Right).Changes = (_, _) =>
+            new(RangeChangesResult.Failed(Failure.NotApplied(code, "no")));
 
         var opening = await ranges.Feed.OpenAsync(Query(Beginning), Budget, Token);
 
@@ -129,9 +140,12 @@ public sealed class ChangeStreamTests
     public async Task A_feed_that_falls_behind_the_threshold_ends()
     {
         var ranges = new FakeRanges("n4");
-        ranges.Leader(FakeRanges.Right).Changes = (request, _) => new(request.Wait > TimeSpan.Zero
-            ? RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.CursorCompacted, "gone"))
-            : new RangeChangesResult { Resolved = request.After });
+        ranges.Leader(FakeRanges.Right).Changes = (request, _) =>
+            new(
+                request.Wait > TimeSpan.Zero
+                    ? RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.CursorCompacted, "gone"))
+                    : new RangeChangesResult { Resolved = request.After }
+            );
         await using var stream = await OpenAsync(ranges);
 
         Assert.Equal(ErrorCode.CursorCompacted, (await EndAsync(stream)).Code);
@@ -143,8 +157,14 @@ public sealed class ChangeStreamTests
         var ranges = new FakeRanges("n4");
         var future = Beginning with { Timestamp = ranges.Clock.Now().Add(TimeSpan.FromSeconds(1)) };
 
-        Assert.Equal(ErrorCode.InvalidRequest, (await ranges.Feed.OpenAsync(Query(future), Budget, Token)).Failure!.Code);
-        Assert.Equal(ErrorCode.KeyspaceNotFound, (await ranges.Feed.OpenAsync(Query(Beginning) with { Keyspace = "none" }, Budget, Token)).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            (await ranges.Feed.OpenAsync(Query(future), Budget, Token)).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.KeyspaceNotFound,
+            (await ranges.Feed.OpenAsync(Query(Beginning) with { Keyspace = "none" }, Budget, Token)).Failure!.Code
+        );
     }
 
     [Fact]
@@ -157,7 +177,10 @@ public sealed class ChangeStreamTests
 
         await using var stream = (await ranges.Feed.OpenAsync(Query(null), Budget, Token)).Stream!;
 
-        Assert.Equal([stream.Position.Timestamp, stream.Position.Timestamp], new[] { left.Asked[0].After, right.Asked[0].After });
+        Assert.Equal(
+            [stream.Position.Timestamp, stream.Position.Timestamp],
+            new[] { left.Asked[0].After, right.Asked[0].After }
+        );
         Assert.Equal(1, ranges.Feed.Open);
     }
 
@@ -174,7 +197,13 @@ public sealed class ChangeStreamTests
                 return new(new RangeChangesResult { Resolved = request.After });
             if (Interlocked.Increment(ref asked) >= 1 + (ChangeStream.MaxWaitingBytes / Size))
                 held.TrySetResult();
-            return new(new RangeChangesResult { Changes = [Change("a", request.After.Value + 1, Size)], Resolved = request.After.Next });
+            return new(
+                new RangeChangesResult
+                {
+                    Changes = [Change("a", request.After.Value + 1, Size)],
+                    Resolved = request.After.Next,
+                }
+            );
         };
         ranges.Leader(FakeRanges.Right).Changes = new Log { Resolved = ulong.MaxValue / 2 }.AnswerAsync;
         await using var stream = await OpenAsync(ranges);
@@ -185,19 +214,31 @@ public sealed class ChangeStreamTests
 
         var most = 2 + (ChangeStream.MaxWaitingBytes / Size);
         Assert.InRange(Volatile.Read(ref asked), most - 1, most);
-        Assert.Equal(Enumerable.Range(1, 2 * most).Select(number => $"a@{100 + number}/0"), (await ReadAsync(stream, 2 * most)).Take(2 * most));
+        Assert.Equal(
+            Enumerable.Range(1, 2 * most).Select(number => $"a@{100 + number}/0"),
+            (await ReadAsync(stream, 2 * most)).Take(2 * most)
+        );
     }
 
     private static async Task<IChangeStream> OpenAsync(FakeRanges ranges, string prefix = "")
     {
-        var opening = await ranges.Feed.OpenAsync(Query(Beginning) with { Prefix = Encoding.ASCII.GetBytes(prefix) }, Budget, Token);
+        var opening = await ranges.Feed.OpenAsync(
+            Query(Beginning) with
+            {
+                Prefix = Encoding.ASCII.GetBytes(prefix),
+            },
+            Budget,
+            Token
+        );
         Assert.Null(opening.Failure);
         return opening.Stream!;
     }
 
     private static ChangeFeedQuery Query(FeedPosition? from) => new("wide", default, from, IsConnected: true);
 
-    /// <summary>Reads so many changes; where somebody has to wait before he tries again, time passes meanwhile.</summary>
+    /// <summary>
+    /// Reads so many changes; where somebody has to wait before he tries again, time passes meanwhile.
+    /// </summary>
     private static async Task<List<string>> ReadAsync(IChangeStream stream, int count, FakeRanges? ranges = null)
     {
         var read = new List<string>();
@@ -208,7 +249,12 @@ public sealed class ChangeStreamTests
                 await PassAsync(ranges);
             var batch = await next;
             Assert.Null(batch.End);
-            read.AddRange(batch.Changes.Select(change => $"{Encoding.ASCII.GetString(change.Key.Span)}@{change.Position.Timestamp.Value}/{change.Position.Delivered}"));
+            read.AddRange(
+                batch.Changes.Select(change =>
+                    $"{Encoding.ASCII.GetString(change.Key.Span)}@{change.Position.Timestamp.Value}/"
+                    + $"{change.Position.Delivered}"
+                )
+            );
         }
 
         return read;
@@ -230,7 +276,16 @@ public sealed class ChangeStreamTests
     }
 
     private static RangeChange Change(string key, ulong version, int size) =>
-        new(Encoding.ASCII.GetBytes(key), new Timestamp(version), false, default, default, "", new byte[size], TransactionId.None);
+        new(
+            Encoding.ASCII.GetBytes(key),
+            new Timestamp(version),
+            false,
+            default,
+            default,
+            "",
+            new byte[size],
+            TransactionId.None
+        );
 
     /// <summary>A range that has these versions, and will have no others.</summary>
     private sealed class Log(params (string Key, ulong Version)[] versions)
@@ -250,16 +305,28 @@ public sealed class ChangeStreamTests
             }
         }
 
-        public async ValueTask<RangeChangesResult> AnswerAsync(RangeChanges request, CancellationToken cancellationToken)
+        public async ValueTask<RangeChangesResult> AnswerAsync(
+            RangeChanges request,
+            CancellationToken cancellationToken
+        )
         {
             lock (_asked)
                 _asked.Add(request);
-            var found = versions.Where(version => version.Version > request.After.Value && version.Version <= Resolved).OrderBy(version => version.Version).ToList();
-            while (Refusal is null && found.Count == 0 && request.Wait > TimeSpan.Zero && request.AtLeast.Value > Resolved)
+            var found = versions
+                .Where(version => version.Version > request.After.Value && version.Version <= Resolved)
+                .OrderBy(version => version.Version)
+                .ToList();
+            while (
+                Refusal is null && found.Count == 0 && request.Wait > TimeSpan.Zero && request.AtLeast.Value > Resolved
+            )
                 await Task.Delay(1, cancellationToken); // until a test resolves more, or nobody waits any more
             if (Refusal is { } refusal)
                 return RangeChangesResult.Failed(refusal);
-            return new RangeChangesResult { Changes = [.. found.Select(version => Change(version.Key, version.Version, 1))], Resolved = new Timestamp(Resolved) };
+            return new RangeChangesResult
+            {
+                Changes = [.. found.Select(version => Change(version.Key, version.Version, 1))],
+                Resolved = new Timestamp(Resolved),
+            };
         }
     }
 }

@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Cluster.Tests.Changes;
 
 /// <summary>
-/// Reads a feed from its beginning and is restarted again and again: each time it goes on a little before where it was, as a reader does that
-/// died before it noted its cursor. What it then gets twice it tells by the cursor.
+/// Reads a feed from its beginning and is restarted again and again: each time it goes on a little before where it was,
+/// as a reader does that died before it noted its cursor. What it then gets twice it tells by the cursor.
 /// </summary>
 internal sealed class RestartingReader : IAsyncDisposable
 {
@@ -75,7 +75,11 @@ internal sealed class RestartingReader : IAsyncDisposable
         var from = new FeedPosition(new Timestamp(1), Delivered: 0, Incarnation: 0);
         while (!_stopping.IsCancellationRequested)
         {
-            var opening = await _feed.OpenAsync(new(_keyspace, default, from, IsConnected: true), GrainDbCluster.Timeout, CancellationToken.None);
+            var opening = await _feed.OpenAsync(
+                new(_keyspace, default, from, IsConnected: true),
+                GrainDbCluster.Timeout,
+                CancellationToken.None
+            );
             if (opening.Failure is { } failure)
             {
                 Assert.Equal(ErrorCode.Unavailable, failure.Code);
@@ -111,7 +115,9 @@ internal sealed class RestartingReader : IAsyncDisposable
             }
         }
 
-        return _changes.Count > Forgotten ? _changes[^Forgotten].Position : new FeedPosition(new Timestamp(1), Delivered: 0, Incarnation: 0);
+        return _changes.Count > Forgotten
+            ? _changes[^Forgotten].Position
+            : new FeedPosition(new Timestamp(1), Delivered: 0, Incarnation: 0);
     }
 
     private void Take(FeedChange change)
@@ -119,7 +125,11 @@ internal sealed class RestartingReader : IAsyncDisposable
         if (!_seen.Add(change.Position))
         {
             Repeated++;
-            Assert.Contains(_changes, known => known.Position == change.Position && known.Key.Span.SequenceEqual(change.Key.Span) && known.Version == change.Version);
+            Assert.Contains(_changes, known =>
+                known.Position == change.Position
+                && known.Key.Span.SequenceEqual(change.Key.Span)
+                && known.Version == change.Version
+            );
             return;
         }
 

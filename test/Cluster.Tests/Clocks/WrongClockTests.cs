@@ -22,8 +22,15 @@ public sealed class WrongClockTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync() => _cluster = await StartAsync();
 
-    private Task<GrainDbCluster> StartAsync() => GrainDbCluster.StartAsync(
-        _directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (name, services) => services.AddSingleton<TimeProvider>(_clocks[name[^1] - '0']));
+    private Task<GrainDbCluster> StartAsync() =>
+        GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (name, services) => services.AddSingleton<TimeProvider>(_clocks[name[^1] - '0'])
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -85,14 +92,22 @@ public sealed class WrongClockTests : IAsyncLifetime
         foreach (var other in others)
         {
             await _cluster.UntilAsync(async () => await _cluster.View(other).GetReadinessAsync(Token) is null);
-            Assert.InRange((await PutAsync(other, "k")).ToTime(), _clocks[other].GetUtcNow().AddSeconds(-30), _clocks[other].GetUtcNow().AddSeconds(30));
+            Assert.InRange(
+                (await PutAsync(other, "k")).ToTime(),
+                _clocks[other].GetUtcNow().AddSeconds(-30),
+                _clocks[other].GetUtcNow().AddSeconds(30)
+            );
         }
 
         _clocks[off].Ahead = TimeSpan.Zero;
 
         await _cluster.UntilAsync(async () => await _cluster.View(off).GetReadinessAsync(Token) is null);
         await _cluster.UntilAsync(() => Task.FromResult(range.Leads(off)));
-        Assert.InRange((await PutAsync(off, "k")).ToTime(), _clocks[off].GetUtcNow().AddSeconds(-30), _clocks[off].GetUtcNow().AddSeconds(30));
+        Assert.InRange(
+            (await PutAsync(off, "k")).ToTime(),
+            _clocks[off].GetUtcNow().AddSeconds(-30),
+            _clocks[off].GetUtcNow().AddSeconds(30)
+        );
     }
 
     [Fact]
@@ -113,8 +128,14 @@ public sealed class WrongClockTests : IAsyncLifetime
     }
 
     /// <summary>The figure is measured, and may be a little smaller.</summary>
-    private Task UntilOffBy90SecondsAsync(int node) => _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(Token) is { } reason
-        && (reason.Contains($"the wall clock of Silo_{node} is 90.", StringComparison.Ordinal) || reason.Contains($"the wall clock of Silo_{node} is 89.", StringComparison.Ordinal)));
+    private Task UntilOffBy90SecondsAsync(int node) =>
+        _cluster.UntilAsync(async () =>
+            await _cluster.View(node).GetReadinessAsync(Token) is { } reason
+            && (
+                reason.Contains($"the wall clock of Silo_{node} is 90.", StringComparison.Ordinal)
+                || reason.Contains($"the wall clock of Silo_{node} is 89.", StringComparison.Ordinal)
+            )
+        );
 
     /// <summary>Whatever its clock shows, a node is not ready while the meta range answers late.</summary>
     private Task AssertClockLetsServeAsync(int node)
@@ -134,7 +155,10 @@ public sealed class WrongClockTests : IAsyncLifetime
         {
             for (var node = 0; node < _clocks.Length; node++)
             {
-                if (await _cluster.PutAsync(node, Keyspace, "wrong", "v") is not { Failure: null } written || written.Version.ToTime() < _clocks[node].GetUtcNow().AddSeconds(-30))
+                if (
+                    await _cluster.PutAsync(node, Keyspace, "wrong", "v") is not { Failure: null } written
+                    || written.Version.ToTime() < _clocks[node].GetUtcNow().AddSeconds(-30)
+                )
                     return false;
                 last = written.Version;
             }
@@ -159,8 +183,29 @@ public sealed class WrongClockTests : IAsyncLifetime
         return read.ReadTimestamp;
     }
 
-    private async Task<TransactResult> CommitAsync(int node) => await _cluster.Transactions(node).TransactAsync(
-        new TransactRequest { Writes = [new TransactWrite(Keyspace, new KeyWrite("t"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", WriteCondition.None, null), null)] },
-        GrainDbCluster.Timeout,
-        Token);
+    private async Task<TransactResult> CommitAsync(int node) =>
+        await _cluster
+            .Transactions(node)
+            .TransactAsync(
+                new TransactRequest
+                {
+                    Writes =
+                    [
+                        new TransactWrite(
+                            Keyspace,
+                            new KeyWrite(
+                                "t"u8.ToArray(),
+                                WriteKind.Put,
+                                "v"u8.ToArray(),
+                                "text/plain",
+                                WriteCondition.None,
+                                null
+                            ),
+                            null
+                        ),
+                    ],
+                },
+                GrainDbCluster.Timeout,
+                Token
+            );
 }

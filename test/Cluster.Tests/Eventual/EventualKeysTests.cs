@@ -62,19 +62,47 @@ public sealed class EventualKeysTests : IAsyncLifetime
         Assert.True((await _cluster.Keyspaces(0).CreateAsync(wanted, cancellation)).Created);
         Assert.False((await _cluster.Keyspaces(1).CreateAsync(wanted, cancellation)).Created);
         var stored = await _cluster.Keyspaces(2).GetAsync("carts", cancellation);
-        Assert.Equal((ConflictPolicy.LastWriterWins, true, 3), (stored!.Conflict, stored.Sloppy, stored.ReplicationFactor));
-        foreach (var other in (KeyspaceDescriptor[])[wanted with { Conflict = ConflictPolicy.Siblings }, wanted with { Sloppy = false }, wanted with { Partitions = 8 }])
+        Assert.Equal(
+            (ConflictPolicy.LastWriterWins, true, 3),
+            (stored!.Conflict, stored.Sloppy, stored.ReplicationFactor)
+        );
+        foreach (
+            var other in (KeyspaceDescriptor[])
+                [
+                    wanted with
+                    {
+                        Conflict = ConflictPolicy.Siblings,
+                    },
+                    wanted with
+                    {
+                        Sloppy = false,
+                    },
+                    wanted with
+                    {
+                        Partitions = 8,
+                    },
+                ]
+        )
         {
-            var refused = await Assert.ThrowsAsync<GrainDbException>(() => _cluster.Keyspaces(0).CreateAsync(other, cancellation));
+            var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+                _cluster.Keyspaces(0).CreateAsync(other, cancellation)
+            );
             Assert.Equal(ErrorCode.KeyspaceExists, refused.Failure.Code);
         }
 
         Assert.Equal(ErrorCode.UnsupportedForFamily, (await _cluster.PutAsync(0, "carts", "k", "v")).Failure!.Code);
-        Assert.Equal(ErrorCode.UnsupportedForFamily, (await new EventualClient(_cluster, "default").PutAsync(0, "k", "v")).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.UnsupportedForFamily,
+            (await new EventualClient(_cluster, "default").PutAsync(0, "k", "v")).Failure!.Code
+        );
 
-        // Only the meta range can tell that there is no such keyspace. While it answers late, the request is unavailable.
+        // Only the meta range can tell that there is no such keyspace. While it answers late, the request is
+        // unavailable.
         Failure? missing = null;
-        await _cluster.UntilAsync(async () => (missing = (await new EventualClient(_cluster, "none").PutAsync(0, "k", "v")).Failure) is not { Code: ErrorCode.Unavailable });
+        await _cluster.UntilAsync(async () =>
+            (missing = (await new EventualClient(_cluster, "none").PutAsync(0, "k", "v")).Failure)
+                is not { Code: ErrorCode.Unavailable }
+        );
         Assert.Equal(ErrorCode.KeyspaceNotFound, missing!.Code);
     }
 

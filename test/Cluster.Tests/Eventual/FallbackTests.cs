@@ -17,7 +17,14 @@ public sealed class FallbackTests : IAsyncLifetime
     private readonly Network _network = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: false);
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: false
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -29,7 +36,14 @@ public sealed class FallbackTests : IAsyncLifetime
     [Fact]
     public async Task Every_node_takes_requests_for_every_key_and_hints_count_where_the_keyspace_says_so()
     {
-        var sloppy = new KeyspaceDescriptor { Name = "sloppy", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = 16, Sloppy = true };
+        var sloppy = new KeyspaceDescriptor
+        {
+            Name = "sloppy",
+            Family = KeyspaceFamily.Eventual,
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 16,
+            Sloppy = true,
+        };
         foreach (var wanted in (KeyspaceDescriptor[])[sloppy, sloppy with { Name = "strict", Sloppy = false }])
             await _cluster.Keyspaces(0).CreateAsync(wanted, TestContext.Current.CancellationToken);
         await _cluster.RefreshViewsAsync();
@@ -43,11 +57,21 @@ public sealed class FallbackTests : IAsyncLifetime
 
         await UntilHintsAsync(0); // a live replica that answers late gets a hint too
         await _cluster.KillAsync(_cluster.Nodes[3]);
-        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => !_cluster.Service<EventualTransport>(node).IsReachable("Silo_3"))));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable.Range(0, 3).All(node => !_cluster.Service<EventualTransport>(node).IsReachable("Silo_3"))
+            )
+        );
         var hinted = 0;
         for (var i = 0; i < Keys; i++)
         {
-            var result = await client.PutAsync(i % 2, $"k{i}", "w", EventualLevel.All, (await client.GetAsync(i % 2, $"k{i}")).Context);
+            var result = await client.PutAsync(
+                i % 2,
+                $"k{i}",
+                "w",
+                EventualLevel.All,
+                (await client.GetAsync(i % 2, $"k{i}")).Context
+            );
             Assert.Null(result.Failure);
             hinted += result.Replicas.Count(replica => replica.Reply == EventualReply.Hinted);
             if (result.Replicas.Any(replica => replica.Reply == EventualReply.Hinted))
@@ -59,7 +83,10 @@ public sealed class FallbackTests : IAsyncLifetime
         for (var i = 0; i < Keys; i++)
         {
             var failure = (await strict.PutAsync(i % 2, $"k{i}", "v", EventualLevel.All)).Failure;
-            Assert.True(failure is null or { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied }, failure?.ToString());
+            Assert.True(
+                failure is null or { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied },
+                failure?.ToString()
+            );
             refused += failure is null ? 0 : 1;
         }
 
@@ -73,5 +100,7 @@ public sealed class FallbackTests : IAsyncLifetime
     }
 
     private Task UntilHintsAsync(int count) =>
-        _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).Sum(node => _cluster.Service<NodeHints>(node).Store!.Count) == count));
+        _cluster.UntilAsync(() =>
+            Task.FromResult(Enumerable.Range(0, 3).Sum(node => _cluster.Service<NodeHints>(node).Store!.Count) == count)
+        );
 }

@@ -16,7 +16,14 @@ public sealed class SplitClusterTests : IAsyncLifetime
     private readonly Network _network = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: false);
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: false
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -28,20 +35,27 @@ public sealed class SplitClusterTests : IAsyncLifetime
     [Theory]
     [InlineData(ConflictPolicy.Siblings)]
     [InlineData(ConflictPolicy.LastWriterWins)]
-    public async Task What_both_sides_of_a_cut_wrote_is_there_after_it_or_in_the_list_of_conflicts(ConflictPolicy policy)
+    public async Task What_both_sides_of_a_cut_wrote_is_there_after_it_or_in_the_list_of_conflicts(
+        ConflictPolicy policy
+    )
     {
         var client = await _cluster.CreateEventualAsync("both", policy);
         for (var i = 0; i < Keys; i++)
             Assert.Null((await client.PutAsync(i % 3, $"k{i}", "before", EventualLevel.All)).Failure);
         _network.Isolate("Silo_2", _cluster.Silos.Keys, CutKind.BlackHole);
-        await Task.WhenAll(Enumerable.Range(0, Keys).Select(async i =>
-        {
-            var context = (await client.GetAsync(0, $"k{i}", EventualLevel.One)).Context;
-            var right = await client.PutAsync(2, $"k{i}", "right", EventualLevel.One, context);
-            Assert.Null(right.Failure);
-            Assert.True(_cluster.Service<HybridLogicalClock>(0).TryReceive(right.Version)); // the next write is the later one, also within one millisecond
-            Assert.Null((await client.PutAsync(0, $"k{i}", "left", EventualLevel.One, context)).Failure);
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Keys)
+                .Select(async i =>
+                {
+                    var context = (await client.GetAsync(0, $"k{i}", EventualLevel.One)).Context;
+                    var right = await client.PutAsync(2, $"k{i}", "right", EventualLevel.One, context);
+                    Assert.Null(right.Failure);
+                    // The next write is the later one, also within one millisecond.
+                    Assert.True(_cluster.Service<HybridLogicalClock>(0).TryReceive(right.Version));
+                    Assert.Null((await client.PutAsync(0, $"k{i}", "left", EventualLevel.One, context)).Failure);
+                })
+        );
         _network.Heal();
         await _cluster.UntilAgreedAsync("both");
         for (var node = 0; node < 3; node++)
@@ -56,12 +70,28 @@ public sealed class SplitClusterTests : IAsyncLifetime
         if (policy == ConflictPolicy.Siblings)
         {
             for (var i = 0; i < Keys; i++)
-                Assert.Null((await client.PutAsync(1, $"k{i}", "after", EventualLevel.All, (await client.GetAsync(2, $"k{i}")).Context)).Failure);
+                Assert.Null(
+                    (
+                        await client.PutAsync(
+                            1,
+                            $"k{i}",
+                            "after",
+                            EventualLevel.All,
+                            (await client.GetAsync(2, $"k{i}")).Context
+                        )
+                    ).Failure
+                );
             for (var i = 0; i < Keys; i++)
                 Assert.Equal(["after"], await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
         }
 
-        Assert.Equal(Keys, (await AllConflictsAsync(client)).Select(conflict => Convert.ToHexString(conflict.Key.Span)).Distinct().Count());
+        Assert.Equal(
+            Keys,
+            (await AllConflictsAsync(client))
+                .Select(conflict => Convert.ToHexString(conflict.Key.Span))
+                .Distinct()
+                .Count()
+        );
     }
 
     [Fact]
@@ -73,18 +103,30 @@ public sealed class SplitClusterTests : IAsyncLifetime
         for (var i = 0; i < Keys; i += 4)
             Assert.Null((await client.DeleteAsync(i % 3, $"k{i}", EventualLevel.All)).Failure);
         _cluster.Crash(2);
-        Assert.Null((await client.PutAsync(0, "k1", "w1", EventualLevel.Quorum, (await client.GetAsync(0, "k1")).Context)).Failure);
+        Assert.Null(
+            (
+                await client.PutAsync(0, "k1", "w1", EventualLevel.Quorum, (await client.GetAsync(0, "k1")).Context)
+            ).Failure
+        );
         Directory.Delete(Path.Combine(_directory.Path, "Silo_2"), recursive: true);
         await _cluster.RestartAsync(2);
 
         await _cluster.UntilAgreedAsync("wiped");
-        var ranges = await _cluster.UntilAgreedAsync("wiped", node: 1); // to which the killed node, whose code runs on in this process, may still have an open way
+        // To which the killed node, whose code runs on in this process, may still have an open way.
+        var ranges = await _cluster.UntilAgreedAsync("wiped", node: 1);
         await _cluster.RefreshViewsAsync();
         Assert.All(ranges, range => Assert.Equal(2, range.Descriptor.Generation));
-        Assert.All(ranges, range => Assert.All(range.Replicas, replica => Assert.Equal(ReplicaState.Member, replica.State)));
+        Assert.All(ranges, range =>
+            Assert.All(range.Replicas, replica => Assert.Equal(ReplicaState.Member, replica.State))
+        );
         for (var i = 0; i < Keys; i++)
-            Assert.Equal(i % 4 == 0 ? [] : [i == 1 ? "w1" : $"v{i}"], await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
-        Assert.Null((await client.PutAsync(2, "k1", "x1", EventualLevel.All, (await client.GetAsync(2, "k1")).Context)).Failure);
+            Assert.Equal(
+                i % 4 == 0 ? [] : [i == 1 ? "w1" : $"v{i}"],
+                await client.ValuesAsync(2, $"k{i}", EventualLevel.One)
+            );
+        Assert.Null(
+            (await client.PutAsync(2, "k1", "x1", EventualLevel.All, (await client.GetAsync(2, "k1")).Context)).Failure
+        );
         Assert.Equal(["x1"], await client.ValuesAsync(0, "k1", EventualLevel.One));
     }
 
@@ -99,9 +141,11 @@ public sealed class SplitClusterTests : IAsyncLifetime
             Assert.Empty(page.Missing);
             all.AddRange(page.Conflicts);
             after = page.Next;
-        }
-        while (after is not null);
-        Assert.Equal(all.Count, all.Select(conflict => (conflict.Winner, Convert.ToHexString(conflict.Key.Span))).Distinct().Count());
+        } while (after is not null);
+        Assert.Equal(
+            all.Count,
+            all.Select(conflict => (conflict.Winner, Convert.ToHexString(conflict.Key.Span))).Distinct().Count()
+        );
         return all;
     }
 }

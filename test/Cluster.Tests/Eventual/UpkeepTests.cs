@@ -29,7 +29,10 @@ public sealed class UpkeepTests : IDisposable
     {
         await using var cluster = await StartAsync(new StorageOptions());
         var cache = await cluster.Keyspaces(0).GetAsync("cache", CancellationToken);
-        Assert.Equal((KeyspaceFamily.Eventual, 32, ConflictPolicy.Siblings, 3), (cache!.Family, cache.Partitions, cache.Conflict, cache.ReplicationFactor));
+        Assert.Equal(
+            (KeyspaceFamily.Eventual, 32, ConflictPolicy.Siblings, 3),
+            (cache!.Family, cache.Partitions, cache.Conflict, cache.ReplicationFactor)
+        );
         await cluster.Keyspaces(0).DeleteAsync("cache", CancellationToken);
         await cluster.UntilAsync(() => Task.FromResult(!cluster.Service<EventualHost>(1).Open.Any()));
         await cluster.StopAsync(0);
@@ -39,15 +42,16 @@ public sealed class UpkeepTests : IDisposable
         // As a version left it that knew nothing of such keyspaces.
         var meta = cluster.Service<MetaRequests>(1);
         MetaSnapshot before;
-        do
-            before = await meta.RefreshAsync(CancellationToken);
+        do before = await meta.RefreshAsync(CancellationToken);
         while (!await meta.TryChangeAsync(before, before.Catalog with { HadCache = false }, [], CancellationToken));
         await cluster.UntilAsync(async () => await FindCacheAsync(cluster) is not null);
         await cluster.RefreshViewsAsync();
         Assert.Null((await new EventualClient(cluster, "cache").PutAsync(1, "k", "v", EventualLevel.All)).Failure);
     }
 
-    /// <summary>The meta range goes back to the node that was started again, and is led by nobody for a moment.</summary>
+    /// <summary>
+    /// The meta range goes back to the node that was started again, and is led by nobody for a moment.
+    /// </summary>
     private static async Task<KeyspaceDescriptor?> FindCacheAsync(GrainDbCluster cluster)
     {
         try
@@ -63,15 +67,26 @@ public sealed class UpkeepTests : IDisposable
     [Fact]
     public async Task An_idle_replica_leaves_memory_and_has_everything_when_it_comes_back()
     {
-        await using var cluster = await StartAsync(new StorageOptions { UnloadIdleAfter = TimeSpan.FromMilliseconds(300), MaintenanceInterval = TimeSpan.FromMilliseconds(50) });
+        await using var cluster = await StartAsync(
+            new StorageOptions
+            {
+                UnloadIdleAfter = TimeSpan.FromMilliseconds(300),
+                MaintenanceInterval = TimeSpan.FromMilliseconds(50),
+            }
+        );
         var client = await cluster.CreateEventualAsync("lazy", ConflictPolicy.Siblings);
         for (var round = 0; round < 2; round++)
         {
             for (var i = 0; i < 20; i++)
                 Assert.Null((await client.PutAsync(i % 3, $"k{i}-{round}", $"v{i}", EventualLevel.All)).Failure);
-            await cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => !cluster.Service<EventualHost>(node).Open.Any())));
+            await cluster.UntilAsync(() =>
+                Task.FromResult(Enumerable.Range(0, 3).All(node => !cluster.Service<EventualHost>(node).Open.Any()))
+            );
             await cluster.UntilAsync(async () =>
-                (await cluster.View(0).GetRangesAsync("lazy", unhealthyOnly: false, CancellationToken)).All(range => range.Replicas.All(replica => replica.State == ReplicaState.Idle)));
+                (await cluster.View(0).GetRangesAsync("lazy", unhealthyOnly: false, CancellationToken)).All(range =>
+                    range.Replicas.All(replica => replica.State == ReplicaState.Idle)
+                )
+            );
             for (var i = 0; i < 20; i++)
                 Assert.Equal([$"v{i}"], await client.ValuesAsync((i + 1) % 3, $"k{i}-{round}", EventualLevel.All));
         }
@@ -84,17 +99,23 @@ public sealed class UpkeepTests : IDisposable
         var client = await cluster.CreateEventualAsync("torn", ConflictPolicy.Siblings, partitions: 1);
         for (var i = 0; i < 100; i++)
             Assert.Null((await client.PutAsync(i % 3, $"k{i}", new string('x', 200), EventualLevel.All)).Failure);
-        var before = (await cluster.View(0).GetRangesAsync("torn", unhealthyOnly: false, CancellationToken))[0].Descriptor;
+        var before = (await cluster.View(0).GetRangesAsync("torn", unhealthyOnly: false, CancellationToken))[
+            0
+        ].Descriptor;
         await cluster.StopAsync(2);
         await FlipABitAsync(before.Id);
         await cluster.RestartAsync(2);
 
         await cluster.UntilAgreedAsync("torn");
-        var after = (await cluster.View(0).GetRangesAsync("torn", unhealthyOnly: false, CancellationToken))[0].Descriptor;
+        var after = (await cluster.View(0).GetRangesAsync("torn", unhealthyOnly: false, CancellationToken))[
+            0
+        ].Descriptor;
         Assert.Equal(before.Generation + 1, after.Generation);
         Assert.NotEqual(before.On("Silo_2")!.Id, after.On("Silo_2")!.Id);
         Assert.Equal(before.On("Silo_1"), after.On("Silo_1"));
-        await cluster.UntilAsync(() => Task.FromResult(cluster.HasLogged(2, Broken) && cluster.HasLogged(2, Replacing)));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(cluster.HasLogged(2, Broken) && cluster.HasLogged(2, Replacing))
+        );
         for (var i = 0; i < 100; i++)
             Assert.Single(await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
     }
@@ -102,7 +123,12 @@ public sealed class UpkeepTests : IDisposable
     [Fact]
     public async Task What_is_deleted_everywhere_is_forgotten_and_does_not_come_back()
     {
-        var soon = EventualOptions.Default with { TombstoneAge = TimeSpan.FromSeconds(1), RoundInterval = TimeSpan.FromSeconds(1), CompareInterval = TimeSpan.FromSeconds(1) };
+        var soon = EventualOptions.Default with
+        {
+            TombstoneAge = TimeSpan.FromSeconds(1),
+            RoundInterval = TimeSpan.FromSeconds(1),
+            CompareInterval = TimeSpan.FromSeconds(1),
+        };
         await using var cluster = await StartAsync(new StorageOptions(), soon);
         var client = await cluster.CreateEventualAsync("short", ConflictPolicy.Siblings, partitions: 2);
         for (var i = 0; i < 40; i++)
@@ -110,14 +136,19 @@ public sealed class UpkeepTests : IDisposable
         for (var i = 0; i < 30; i++)
             Assert.Null((await client.DeleteAsync((i + 1) % 3, $"k{i}", EventualLevel.Quorum)).Failure);
         await cluster.UntilAsync(async () =>
-            (await cluster.View(0).GetRangesAsync("short", unhealthyOnly: false, CancellationToken)).All(range => range.Replicas.All(replica => replica.Eventual is { Tombstones: 0, Epoch: > 0 })));
+            (await cluster.View(0).GetRangesAsync("short", unhealthyOnly: false, CancellationToken)).All(range =>
+                range.Replicas.All(replica => replica.Eventual is { Tombstones: 0, Epoch: > 0 })
+            )
+        );
         Assert.Equal(10, (await cluster.UntilAgreedAsync("short")).Sum(range => range.Keys));
         for (var i = 0; i < 40; i++)
             Assert.Equal(i < 30 ? 0 : 1, (await client.ValuesAsync(i % 3, $"k{i}")).Length);
     }
 
     private Task<GrainDbCluster> StartAsync(StorageOptions storage, EventualOptions? eventual = null) =>
-        GrainDbCluster.StartAsync(_directory, [1, 1, 1], storage, new Network(), buriesFast: false, (_, services) => services.AddSingleton(eventual ?? EventualOptions.Default));
+        GrainDbCluster.StartAsync(_directory, [1, 1, 1], storage, new Network(), buriesFast: false, (_, services) =>
+            services.AddSingleton(eventual ?? EventualOptions.Default)
+        );
 
     /// <summary>Without its checkpoint the log has to be read from the start.</summary>
     private async Task FlipABitAsync(RangeId range)

@@ -15,7 +15,14 @@ public sealed class NetworkTests : IAsyncLifetime
     private readonly Network _network = new();
     private GrainDbCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -24,20 +31,22 @@ public sealed class NetworkTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    private INodeGrain Node(int asker, string name) => _cluster.Service<IGrainFactory>(asker).GetGrain<INodeGrain>(name);
+    private INodeGrain Node(int asker, string name) =>
+        _cluster.Service<IGrainFactory>(asker).GetGrain<INodeGrain>(name);
 
-    private Task AnswersAsync(int asker, string name) => _cluster.UntilAsync(async () =>
-    {
-        try
+    private Task AnswersAsync(int asker, string name) =>
+        _cluster.UntilAsync(async () =>
         {
-            await Node(asker, name).ReportAsync();
-            return true;
-        }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
-        {
-            return false; // its request left on a connection that the healing broke
-        }
-    });
+            try
+            {
+                await Node(asker, name).ReportAsync();
+                return true;
+            }
+            catch (Exception exception) when (exception is OrleansException or TimeoutException)
+            {
+                return false; // its request left on a connection that the healing broke
+            }
+        });
 
     [Fact]
     public async Task A_black_hole_swallows_in_silence_and_healing_ends_it()
@@ -79,7 +88,9 @@ public sealed class NetworkTests : IAsyncLifetime
         // The first request may leave on the connection that is just breaking, and get lost in silence.
         var first = await Assert.ThrowsAnyAsync<Exception>(() => Node(0, "Silo_1").ReportAsync());
         Assert.True(first is OrleansException or TimeoutException, first.ToString());
-        await Assert.ThrowsAnyAsync<OrleansException>(() => Node(0, "Silo_1").ReportAsync().WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
+        await Assert.ThrowsAnyAsync<OrleansException>(() =>
+            Node(0, "Silo_1").ReportAsync().WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+        );
         await AnswersAsync(0, "Silo_2");
 
         _network.Heal();
@@ -94,7 +105,9 @@ public sealed class NetworkTests : IAsyncLifetime
         _network.Isolate("Silo_2", _cluster.Silos.Keys, CutKind.BlackHole);
         _network.CutFromTable("Silo_2");
 
-        await _cluster.UntilAsync(() => Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(cutOff) == SiloStatus.Dead));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(cutOff) == SiloStatus.Dead)
+        );
         await AnswersAsync(0, "Silo_1");
         await Assert.ThrowsAsync<PlacementUnavailableException>(() => Node(0, "Silo_2").ReportAsync());
     }
@@ -104,10 +117,22 @@ public sealed class NetworkTests : IAsyncLifetime
     {
         _network.CutFromTable("Silo_1");
 
-        await Assert.ThrowsAsync<TimeoutException>(() => _cluster.Service<IMembershipTable>(1).ReadAllAsync(TestContext.Current.CancellationToken));
-        Assert.Equal(3, (await _cluster.Service<IMembershipTable>(0).ReadAllAsync(TestContext.Current.CancellationToken)).Members.Count);
+        await Assert.ThrowsAsync<TimeoutException>(() =>
+            _cluster.Service<IMembershipTable>(1).ReadAllAsync(TestContext.Current.CancellationToken)
+        );
+        Assert.Equal(
+            3,
+            (await _cluster.Service<IMembershipTable>(0).ReadAllAsync(TestContext.Current.CancellationToken))
+                .Members
+                .Count
+        );
 
         _network.Heal();
-        Assert.Equal(3, (await _cluster.Service<IMembershipTable>(1).ReadAllAsync(TestContext.Current.CancellationToken)).Members.Count);
+        Assert.Equal(
+            3,
+            (await _cluster.Service<IMembershipTable>(1).ReadAllAsync(TestContext.Current.CancellationToken))
+                .Members
+                .Count
+        );
     }
 }

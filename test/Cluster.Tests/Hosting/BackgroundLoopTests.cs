@@ -53,15 +53,21 @@ public sealed class BackgroundLoopTests
     /// <summary>Completes with the first thing that is said.</summary>
     private sealed class Listener : ILogger
     {
-        public TaskCompletionSource<(int Id, LogLevel Level, string Text, Exception? Exception)> Heard { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<(int Id, LogLevel Level, string Text, Exception? Exception)> Heard { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Heard.TrySetResult((eventId.Id, logLevel, formatter(state, exception), exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Heard.TrySetResult((eventId.Id, logLevel, formatter(state, exception), exception));
     }
 
     /// <summary>Of one participant.</summary>

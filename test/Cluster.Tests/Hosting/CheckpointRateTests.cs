@@ -11,7 +11,8 @@ public sealed class CheckpointRateTests
     private readonly Dictionary<object, long> _logged = new() { ["a"] = 5_000_000, ["b"] = 0 };
     private readonly CheckpointRate _rate;
 
-    public CheckpointRateTests() => _rate = new CheckpointRate(Least, () => _logged.Select(entry => (entry.Key, entry.Value)), _time);
+    public CheckpointRateTests() =>
+        _rate = new CheckpointRate(Least, () => _logged.Select(entry => (entry.Key, entry.Value)), _time);
 
     [Fact]
     public void WhereLittleIsLoggedTheDiskIsLeftToIt()

@@ -26,8 +26,9 @@ using Microsoft.Extensions.Time.Testing;
 namespace GrainDb.Cluster.Tests.Hosting;
 
 /// <summary>
-/// What one node's routing sees of a cluster, without silos: nodes n1 to n4, and a keyspace <c>wide</c> of range 5 on n1, n2, n3 up to
-/// the key <c>m</c> and range 6 on n3, n1, n2 behind it. Leaders and replicas answer what a test tells them to, and keep what they were asked.
+/// What one node's routing sees of a cluster, without silos: nodes n1 to n4, and a keyspace <c>wide</c> of range 5 on
+/// n1, n2, n3 up to the key <c>m</c> and range 6 on n3, n1, n2 behind it. Leaders and replicas answer what a test tells
+/// them to, and keep what they were asked.
 /// </summary>
 internal sealed class FakeRanges
 {
@@ -42,23 +43,61 @@ internal sealed class FakeRanges
         var grains = DispatchProxy.Create<IGrainFactory, FakeGrainFactory>();
         ((FakeGrainFactory)(object)grains).Ranges = this;
         Meta = new FakeMetaLeader();
-        var options = new NodeOptions { Name = node, DataDirectory = "", BootstrapNodes = ["n1"] };
+        var options = new NodeOptions
+        {
+            Name = node,
+            DataDirectory = "",
+            BootstrapNodes = ["n1"],
+        };
         var local = new LocalRanges();
         Clock = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
         Live = new LiveNodes(new FakeMembership(["n1", "n2", "n3", "n4"], down));
         Grains = grains;
         Silent = new SilentNodes(options, Live, grains, Time, NullLogger<SilentNodes>.Instance);
-        var storage = new NodeStorage(options, new StorageOptions(), new NativeFileSystem(), Clock, NullLogger<NodeStorage>.Instance);
+        var storage = new NodeStorage(
+            options,
+            new StorageOptions(),
+            new NativeFileSystem(),
+            Clock,
+            NullLogger<NodeStorage>.Instance
+        );
         var host = Host = new ReplicaHost(
-            options, storage, local, new ReplicaTransport(grains, Live), new StateLoading(Time, NullLogger<StateLoading>.Instance),
-            ReplicationOptions.Default, NoTransactionRecovery.Instance, Time, NullLogger<ReplicaHost>.Instance);
-        var routes = Routes = new LeaderRoutes(options, local, host, Live, new LeaderSearch(Live, grains, Time), ReplicationOptions.Default, grains, Time);
+            options,
+            storage,
+            local,
+            new ReplicaTransport(grains, Live),
+            new StateLoading(Time, NullLogger<StateLoading>.Instance),
+            ReplicationOptions.Default,
+            NoTransactionRecovery.Instance,
+            Time,
+            NullLogger<ReplicaHost>.Instance
+        );
+        var routes = Routes = new LeaderRoutes(
+            options,
+            local,
+            host,
+            Live,
+            new LeaderSearch(Live, grains, Time),
+            ReplicationOptions.Default,
+            grains,
+            Time
+        );
         Cache = new MetaCache(storage, routes, Time);
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
         Fence = new FailoverFence(options, Cache, Clock);
-        Keys = new KeyValueStore(options, Cache, Requests, local, Calls, new ReadRouting(options, Cache, Live, local, Calls, grains, Time), Fence, Clock, Time);
+        Keys = new KeyValueStore(
+            options,
+            Cache,
+            Requests,
+            local,
+            Calls,
+            new ReadRouting(options, Cache, Live, local, Calls, grains, Time),
+            Fence,
+            Clock,
+            Time
+        );
     }
 
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
@@ -88,7 +127,9 @@ internal sealed class FakeRanges
 
     public IGrainFactory Grains { get; }
 
-    /// <summary>The node that leads all ranges of which it has a replica, as the nodes report it; null when nobody leads.</summary>
+    /// <summary>
+    /// The node that leads all ranges of which it has a replica, as the nodes report it; null when nobody leads.
+    /// </summary>
     public string? LeadingNode { get; set; }
 
     /// <summary>What every node says of a transaction: nothing, as long as it leads no range.</summary>
@@ -96,7 +137,9 @@ internal sealed class FakeRanges
 
     public FakeMetaLeader Meta { get; }
 
-    /// <summary>Lets the time pass that a request waits for; in small steps, with real time between them in which it can go on.</summary>
+    /// <summary>
+    /// Lets the time pass that a request waits for; in small steps, with real time between them in which it can go on.
+    /// </summary>
     public async Task<T> PassTimeAsync<T>(Task<T> request, int stepMs = 1)
     {
         while (!request.IsCompleted)
@@ -109,17 +152,27 @@ internal sealed class FakeRanges
     }
 
     /// <summary>Replicas on these nodes, in this order; a node's id is the same in every range.</summary>
-    public static ReplicaDescriptor[] On(params string[] nodes) => [.. nodes.Select(node => new ReplicaDescriptor(node, new Guid(node[^1], 0, 0, new byte[8])))];
+    public static ReplicaDescriptor[] On(params string[] nodes) =>
+        [.. nodes.Select(node => new ReplicaDescriptor(node, new Guid(node[^1], 0, 0, new byte[8])))];
 
-    public FakeLeader Leader(RangeId range) => _leaders.TryGetValue(range.Value, out var leader) ? leader : _leaders[range.Value] = new FakeLeader(range);
+    public FakeLeader Leader(RangeId range) =>
+        _leaders.TryGetValue(range.Value, out var leader) ? leader : _leaders[range.Value] = new FakeLeader(range);
 
     public FakeReplica Replica(RangeId range, string node) =>
-        _replicas.TryGetValue($"{range}@{node}", out var replica) ? replica : _replicas[$"{range}@{node}"] = new FakeReplica(range, node);
+        _replicas.TryGetValue($"{range}@{node}", out var replica)
+            ? replica
+            : _replicas[$"{range}@{node}"] = new FakeReplica(range, node);
 
     /// <summary>Everything that was asked of anybody, <c>range@node</c> for a replica.</summary>
     public IEnumerable<string> Asked =>
-        _replicas.Where(replica => replica.Value.Reads.Count + replica.Value.Scans.Count > 0).Select(replica => replica.Key)
-            .Concat(_leaders.Where(leader => leader.Value.Reads.Count + leader.Value.Scans.Count > 0).Select(leader => $"leader of {leader.Key}"))
+        _replicas
+            .Where(replica => replica.Value.Reads.Count + replica.Value.Scans.Count > 0)
+            .Select(replica => replica.Key)
+            .Concat(
+                _leaders
+                    .Where(leader => leader.Value.Reads.Count + leader.Value.Scans.Count > 0)
+                    .Select(leader => $"leader of {leader.Key}")
+            )
             .Order(StringComparer.Ordinal);
 
     /// <summary>Hands out the fakes. A proxy, because of the factory's many members only one is used.</summary>
@@ -135,7 +188,10 @@ internal sealed class FakeRanges
             if (grain == typeof(IReplicaGrain))
             {
                 var parts = ((string)key).Split('@');
-                return Ranges.Replica(new RangeId(long.Parse(parts[0], System.Globalization.CultureInfo.InvariantCulture)), parts[1]);
+                return Ranges.Replica(
+                    new RangeId(long.Parse(parts[0], System.Globalization.CultureInfo.InvariantCulture)),
+                    parts[1]
+                );
             }
 
             if (grain == typeof(INodeGrain))
@@ -145,7 +201,9 @@ internal sealed class FakeRanges
                 return node;
             }
 
-            return grain != typeof(IKeyRangeGrain) ? throw new NotSupportedException(grain.Name) : (long)key == 0 ? Ranges.Meta : Ranges.Leader(new RangeId((long)key));
+            return grain != typeof(IKeyRangeGrain) ? throw new NotSupportedException(grain.Name)
+                : (long)key == 0 ? Ranges.Meta
+                : Ranges.Leader(new RangeId((long)key));
         }
     }
 
@@ -158,28 +216,49 @@ internal sealed class FakeRanges
 
         public string Name { get; set; } = "";
 
-        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Name switch
-        {
-            nameof(INodeGrain.ReportAsync) => Task.FromResult(new NodeReport("", [ReportOf(Left), ReportOf(Right)])),
-            nameof(INodeGrain.FindTransactionAsync) => Task.FromResult(Ranges.Memories),
-            var other => throw new NotSupportedException(other),
-        };
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name switch
+            {
+                nameof(INodeGrain.ReportAsync) => Task.FromResult(
+                    new NodeReport("", [ReportOf(Left), ReportOf(Right)])
+                ),
+                nameof(INodeGrain.FindTransactionAsync) => Task.FromResult(Ranges.Memories),
+                var other => throw new NotSupportedException(other),
+            };
 
         private ReplicaReport ReportOf(RangeId range) =>
-            new() { Range = range, Replica = On(Name)[0].Id, State = ReplicaState.Member, Role = Name == Ranges.LeadingNode ? ReplicaRole.Leader : ReplicaRole.Follower };
+            new()
+            {
+                Range = range,
+                Replica = On(Name)[0].Id,
+                State = ReplicaState.Member,
+                Role = Name == Ranges.LeadingNode ? ReplicaRole.Leader : ReplicaRole.Follower,
+            };
     }
 
     private sealed class FakeMembership(string[] nodes, string[] down) : IClusterMembershipService
     {
-        public ClusterMembershipSnapshot CurrentSnapshot { get; } = new(
-            nodes
-                .Select((name, index) => new ClusterMember(SiloAddress.FromParsableString($"127.0.0.1:{index + 1}@1"), down.Contains(name) ? SiloStatus.Dead : SiloStatus.Active, name))
-                .ToImmutableDictionary(member => member.SiloAddress),
-            new MembershipVersion(1));
+        public ClusterMembershipSnapshot CurrentSnapshot { get; } =
+            new(
+                nodes
+                    .Select(
+                        (name, index) =>
+                            new ClusterMember(
+                                SiloAddress.FromParsableString($"127.0.0.1:{index + 1}@1"),
+                                down.Contains(name) ? SiloStatus.Dead : SiloStatus.Active,
+                                name
+                            )
+                    )
+                    .ToImmutableDictionary(member => member.SiloAddress),
+                new MembershipVersion(1)
+            );
 
         public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => throw new NotSupportedException();
 
-        public ValueTask Refresh(MembershipVersion minimumVersion = default, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        public ValueTask Refresh(
+            MembershipVersion minimumVersion = default,
+            CancellationToken cancellationToken = default
+        ) => throw new NotSupportedException();
 
         public Task<bool> TryKill(SiloAddress siloAddress) => throw new NotSupportedException();
     }
@@ -219,7 +298,14 @@ internal sealed class FakeReplica(RangeId range, string node) : IReplicaGrain
     {
         Reads.Add(request);
         await EnterAsync();
-        return Failure is not null ? ReadResult.Failed(Failure) : new ReadResult { ReadTimestamp = At(request.AsOf), ServedBy = Me, Staleness = Staleness };
+        return Failure is not null
+            ? ReadResult.Failed(Failure)
+            : new ReadResult
+            {
+                ReadTimestamp = At(request.AsOf),
+                ServedBy = Me,
+                Staleness = Staleness,
+            };
     }
 
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
@@ -227,7 +313,14 @@ internal sealed class FakeReplica(RangeId range, string node) : IReplicaGrain
         Scans.Add(request);
         await EnterAsync();
         var at = request.MayReadEarlier && Closed < request.AsOf ? Closed : At(request.AsOf);
-        return Failure is not null ? ScanResult.Failed(Failure) : new ScanResult { ReadTimestamp = at, ServedBy = Me, Staleness = Staleness };
+        return Failure is not null
+            ? ScanResult.Failed(Failure)
+            : new ScanResult
+            {
+                ReadTimestamp = at,
+                ServedBy = Me,
+                Staleness = Staleness,
+            };
     }
 
     public Task<PromiseAnswer> PromiseAsync(PromiseRequest request) => throw new NotSupportedException();
@@ -265,24 +358,31 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
 
     public List<string> Transfers { get; } = [];
 
-    /// <summary>What it says of its changes; nothing, for as long as anybody waits, unless a test says otherwise.</summary>
-    public Func<RangeChanges, CancellationToken, ValueTask<RangeChangesResult>> Changes { get; set; } = static async (request, cancellationToken) =>
-    {
-        var resolved = request.AtLeast == Timestamp.Max ? request.After : Timestamp.Later(request.AtLeast, request.After);
-        if (request.Wait > TimeSpan.Zero && request.AtLeast == Timestamp.Max)
-            await Task.Delay(Timeout.Infinite, cancellationToken);
-        return new RangeChangesResult { Resolved = resolved };
-    };
+    /// <summary>
+    /// What it says of its changes; nothing, for as long as anybody waits, unless a test says otherwise.
+    /// </summary>
+    public Func<RangeChanges, CancellationToken, ValueTask<RangeChangesResult>> Changes { get; set; } =
+        static async (request, cancellationToken) =>
+        {
+            var resolved =
+                request.AtLeast == Timestamp.Max ? request.After : Timestamp.Later(request.AtLeast, request.After);
+            if (request.Wait > TimeSpan.Zero && request.AtLeast == Timestamp.Max)
+                await Task.Delay(Timeout.Infinite, cancellationToken);
+            return new RangeChangesResult { Resolved = resolved };
+        };
 
     /// <summary>What becomes of a transaction that is sent to it whole.</summary>
-    public Func<RangeTransact, ValueTask<TransactResult>> Transacts { get; set; } = static _ => throw new InvalidOperationException("no transaction was expected here");
+    public Func<RangeTransact, ValueTask<TransactResult>> Transacts { get; set; } =
+        static _ => throw new InvalidOperationException("no transaction was expected here");
 
     /// <summary>Another range that answers reads, history and commits in its place.</summary>
     public IKeyRange? Behind { get; set; }
 
-    public override ValueTask<HistoryResult> HistoryAsync(RangeHistory request) => Behind?.HistoryAsync(request) ?? base.HistoryAsync(request);
+    public override ValueTask<HistoryResult> HistoryAsync(RangeHistory request) =>
+        Behind?.HistoryAsync(request) ?? base.HistoryAsync(request);
 
-    public override ValueTask<RangeCommitResult> CommitAsync(RangeCommit request) => Behind?.CommitAsync(request) ?? base.CommitAsync(request);
+    public override ValueTask<RangeCommitResult> CommitAsync(RangeCommit request) =>
+        Behind?.CommitAsync(request) ?? base.CommitAsync(request);
 
     /// <summary>What it says instead of the next writes that it is sent.</summary>
     public Queue<Failure> Refusals { get; } = [];
@@ -290,7 +390,11 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     public override ValueTask<WriteResult> WriteAsync(RangeWrite request)
     {
         Writes.Add(request);
-        return new(Refusals.TryDequeue(out var refusal) ? WriteResult.Failed(refusal) : new WriteResult { Version = Now, ServedBy = Me });
+        return new(
+            Refusals.TryDequeue(out var refusal)
+                ? WriteResult.Failed(refusal)
+                : new WriteResult { Version = Now, ServedBy = Me }
+        );
     }
 
     public override ValueTask<TransactResult> TransactAsync(RangeTransact request) => Transacts(request);
@@ -307,7 +411,10 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
         return new(new ScanResult { ReadTimestamp = At(request.AsOf), ServedBy = Me });
     }
 
-    public override ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) => Changes(request, cancellationToken);
+    public override ValueTask<RangeChangesResult> ChangesAsync(
+        RangeChanges request,
+        CancellationToken cancellationToken
+    ) => Changes(request, cancellationToken);
 
     /// <summary>Completes when it is woken for the first time.</summary>
     public TaskCompletionSource Woken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -334,10 +441,32 @@ internal sealed class FakeMetaLeader : SilentRange
     public FakeMetaLeader()
     {
         _rows[MetaRows.CatalogKey] = MetaRows.Encode(new CatalogRow(Guid.Empty, 7, 1));
-        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "wide" }, KeyspaceState.Active));
-        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(new RangeDescriptor(FakeRanges.Left, "wide", [], "m"u8.ToArray(), Generation: 3, FakeRanges.On("n1", "n2", "n3")));
-        _rows[MetaRows.RangeKey(FakeRanges.Right)] = MetaRows.Encode(new RangeDescriptor(FakeRanges.Right, "wide", "m"u8.ToArray(), null, Generation: 4, FakeRanges.On("n3", "n1", "n2")));
-        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null));
+        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(
+            new KeyspaceRow(new KeyspaceDescriptor { Name = "wide" }, KeyspaceState.Active)
+        );
+        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(
+            new RangeDescriptor(
+                FakeRanges.Left,
+                "wide",
+                [],
+                "m"u8.ToArray(),
+                Generation: 3,
+                FakeRanges.On("n1", "n2", "n3")
+            )
+        );
+        _rows[MetaRows.RangeKey(FakeRanges.Right)] = MetaRows.Encode(
+            new RangeDescriptor(
+                FakeRanges.Right,
+                "wide",
+                "m"u8.ToArray(),
+                null,
+                Generation: 4,
+                FakeRanges.On("n3", "n1", "n2")
+            )
+        );
+        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(
+            new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null)
+        );
     }
 
     /// <summary>How often it was asked whether there is anything new.</summary>
@@ -351,44 +480,86 @@ internal sealed class FakeMetaLeader : SilentRange
     /// <summary>The node, which was of the first release, runs this version now.</summary>
     public void Upgrade()
     {
-        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null) { RecordFormat = NodeRow.CurrentRecordFormat });
+        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(
+            new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null)
+            {
+                RecordFormat = NodeRow.CurrentRecordFormat,
+            }
+        );
         Interfere();
     }
 
     /// <summary>The keyspace names its home.</summary>
-    public void NameHome() => _rows[MetaRows.KeyspaceKey("wide")] =
-        MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "wide", Regions = new KeyspaceRegions { Home = "local" } }, KeyspaceState.Active));
+    public void NameHome() =>
+        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(
+            new KeyspaceRow(
+                new KeyspaceDescriptor
+                {
+                    Name = "wide",
+                    Regions = new KeyspaceRegions { Home = "local" },
+                },
+                KeyspaceState.Active
+            )
+        );
 
     /// <summary>Cuts the left range at <c>g</c>; what is above belongs to a new range.</summary>
     public void SplitLeft(RangeId upper)
     {
-        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(Range(FakeRanges.Left) with { End = "g"u8.ToArray(), Generation = 5 });
-        _rows[MetaRows.RangeKey(upper)] = MetaRows.Encode(new RangeDescriptor(upper, "wide", "g"u8.ToArray(), "m"u8.ToArray(), Generation: 1, FakeRanges.On("n1", "n2", "n3")));
+        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(
+            Range(FakeRanges.Left) with
+            {
+                End = "g"u8.ToArray(),
+                Generation = 5,
+            }
+        );
+        _rows[MetaRows.RangeKey(upper)] = MetaRows.Encode(
+            new RangeDescriptor(
+                upper,
+                "wide",
+                "g"u8.ToArray(),
+                "m"u8.ToArray(),
+                Generation: 1,
+                FakeRanges.On("n1", "n2", "n3")
+            )
+        );
         Interfere();
     }
 
     /// <summary>The left range has its replicas on other nodes now.</summary>
     public void MoveLeft(params string[] nodes)
     {
-        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(Range(FakeRanges.Left) with { Replicas = FakeRanges.On(nodes) });
+        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(
+            Range(FakeRanges.Left) with
+            {
+                Replicas = FakeRanges.On(nodes),
+            }
+        );
         Interfere();
     }
 
     /// <summary>The keyspace was deleted, and another one has its name.</summary>
     public void Recreate(RangeId only, Timestamp createdAt = default)
     {
-        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "wide", CreatedAt = createdAt }, KeyspaceState.Active));
+        _rows[MetaRows.KeyspaceKey("wide")] = MetaRows.Encode(
+            new KeyspaceRow(new KeyspaceDescriptor { Name = "wide", CreatedAt = createdAt }, KeyspaceState.Active)
+        );
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Left));
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Right));
-        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(new RangeDescriptor(only, "wide", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3")));
+        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(
+            new RangeDescriptor(only, "wide", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3"))
+        );
         Interfere();
     }
 
     /// <summary>A second keyspace, with one range.</summary>
     public void AddKeyspace(KeyspaceState state, RangeId only)
     {
-        _rows[MetaRows.KeyspaceKey("second")] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = "second" }, state));
-        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(new RangeDescriptor(only, "second", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3")));
+        _rows[MetaRows.KeyspaceKey("second")] = MetaRows.Encode(
+            new KeyspaceRow(new KeyspaceDescriptor { Name = "second" }, state)
+        );
+        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(
+            new RangeDescriptor(only, "second", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3"))
+        );
         Interfere();
     }
 
@@ -406,8 +577,16 @@ internal sealed class FakeMetaLeader : SilentRange
     {
         _rows.Remove(MetaRows.KeyspaceKey("wide"));
         _rows.Remove(MetaRows.RangeKey(FakeRanges.Right));
-        _rows[MetaRows.KeyspaceKey(keyspace)] = MetaRows.Encode(new KeyspaceRow(new KeyspaceDescriptor { Name = keyspace }, KeyspaceState.Active));
-        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(Range(FakeRanges.Left) with { Keyspace = keyspace, End = null });
+        _rows[MetaRows.KeyspaceKey(keyspace)] = MetaRows.Encode(
+            new KeyspaceRow(new KeyspaceDescriptor { Name = keyspace }, KeyspaceState.Active)
+        );
+        _rows[MetaRows.RangeKey(FakeRanges.Left)] = MetaRows.Encode(
+            Range(FakeRanges.Left) with
+            {
+                Keyspace = keyspace,
+                End = null,
+            }
+        );
         Interfere();
     }
 
@@ -436,14 +615,34 @@ internal sealed class FakeMetaLeader : SilentRange
             return new(new TaskCompletionSource<ReadResult>().Task);
         if (IsElecting() is { } electing)
             return new(ReadResult.Failed(electing));
-        return new(new ReadResult { Found = true, Version = _version, ReadTimestamp = _version, Value = _rows[MetaRows.CatalogKey] });
+        return new(
+            new ReadResult
+            {
+                Found = true,
+                Version = _version,
+                ReadTimestamp = _version,
+                Value = _rows[MetaRows.CatalogKey],
+            }
+        );
     }
 
-    public override ValueTask<ScanResult> ScanAsync(RangeScan request) => new(new ScanResult
-    {
-        ReadTimestamp = _version,
-        Items = [.. _rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), _version, MetaRows.ContentType, row.Value))],
-    });
+    public override ValueTask<ScanResult> ScanAsync(RangeScan request) =>
+        new(
+            new ScanResult
+            {
+                ReadTimestamp = _version,
+                Items =
+                [
+                    .. _rows.Select(row => new ScanItem(
+                        MetaRows.Bytes(row.Key),
+                        _version,
+                        MetaRows.ContentType,
+                        row.Value
+                    )),
+                ],
+            }
+        );
+
     private Failure? IsElecting()
     {
         if (Electing == 0)

@@ -11,7 +11,10 @@ public sealed class FormerLogCategoriesTests
     [InlineData("GrainDb.Grains.Replicas.ReplicaCare", true)]
     [InlineData("GrainDb.Grains.Replicas", true)]
     [InlineData("GrainDb.Grains.Hosting", false)]
-    public void A_former_category_and_its_beginning_set_the_level_of_the_class_that_moved(string category, bool isEnabled)
+    public void A_former_category_and_its_beginning_set_the_level_of_the_class_that_moved(
+        string category,
+        bool isEnabled
+    )
     {
         var options = new LoggerFilterOptions();
         options.Rules.Add(new LoggerFilterRule(null, "GrainDb", LogLevel.Error, null));

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-/// <summary>Gets that must succeed. One that fails names its path and the node's answer; those of <see cref="HttpClient"/> give only the status.</summary>
+/// <summary>
+/// Gets that must succeed. One that fails names its path and the node's answer; those of <see cref="HttpClient"/> give
+/// only the status.
+/// </summary>
 internal static class HttpReads
 {
     extension(HttpClient http)

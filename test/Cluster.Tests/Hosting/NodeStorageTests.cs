@@ -23,7 +23,8 @@ public sealed class NodeStorageTests : IDisposable
 
     private Task<StorageRig> StartAsync(string node = "node1") => StorageRig.StartAsync(_directory, node, Bootstrap);
 
-    private static ReplicaCreation Plan(StorageRig node, Guid replica) => new(node.Storage.Identity.Incarnation, [new(Range, replica, Voters)]);
+    private static ReplicaCreation Plan(StorageRig node, Guid replica) =>
+        new(node.Storage.Identity.Incarnation, [new(Range, replica, Voters)]);
 
     private string DirectoryOfRange => Path.Combine(_directory.Path, "node1", "ranges", Range.ToString());
 
@@ -76,7 +77,11 @@ public sealed class NodeStorageTests : IDisposable
     {
         await using (var node = await StartAsync())
             Assert.Null(node.Storage.CreateReplicas(Plan(node, Replica)));
-        await File.WriteAllTextAsync(Path.Combine(DirectoryOfRange, "some.log"), "x", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            Path.Combine(DirectoryOfRange, "some.log"),
+            "x",
+            TestContext.Current.CancellationToken
+        );
         ReplicaManifest.Load(new NativeFileSystem(), Path.Combine(_directory.Path, "node1")).Retire(Range, Replica);
 
         await using var again = await StartAsync();
@@ -97,7 +102,11 @@ public sealed class NodeStorageTests : IDisposable
 
         await using var again = await StartAsync("node2");
         Assert.Equal(given, again.Storage.OfferMetaReplica(Replica).Replica);
-        Assert.Contains($"to {Replica}; it refuses {Other}", again.Storage.OfferMetaReplica(Other).Refusal, StringComparison.Ordinal);
+        Assert.Contains(
+            $"to {Replica}; it refuses {Other}",
+            again.Storage.OfferMetaReplica(Other).Refusal,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -105,7 +114,11 @@ public sealed class NodeStorageTests : IDisposable
     {
         await using var node = await StartAsync("node2");
         node.Storage.JoinDatabase(Guid.NewGuid());
-        Assert.Contains("belongs to database", node.Storage.OfferMetaReplica(Replica).Refusal, StringComparison.Ordinal);
+        Assert.Contains(
+            "belongs to database",
+            node.Storage.OfferMetaReplica(Replica).Refusal,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -133,13 +146,34 @@ public sealed class NodeStorageTests : IDisposable
         {
             Assert.Equal(Bootstrap, node.Storage.MetaRange.Nodes);
             node.Storage.RememberMetaRange(formed, default, database: null);
-            node.Storage.RememberMetaRange(formed with { Replicas = [new("node4", Other)] }, new Timestamp(3), database: null);
-            node.Storage.RememberMetaRange(formed with { Replicas = [new("node5", Other)] }, new Timestamp(2), database: null); // who missed the last change says so
+            node.Storage.RememberMetaRange(
+                formed with
+                {
+                    Replicas = [new("node4", Other)],
+                },
+                new Timestamp(3),
+                database: null
+            );
+            node.Storage.RememberMetaRange(
+                formed with
+                {
+                    Replicas = [new("node5", Other)],
+                },
+                new Timestamp(2),
+                database: null
+            ); // who missed the last change says so
         }
 
         await using var again = await StartAsync();
         Assert.Equal((3UL, "node4"), (again.Storage.MetaPlace.AsOf, again.Storage.MetaRange.Nodes.Single()));
-        again.Storage.RememberMetaRange(formed with { Replicas = [new("node4", Replica)] }, new Timestamp(4), database: null); // the generation is the same
+        again.Storage.RememberMetaRange(
+            formed with
+            {
+                Replicas = [new("node4", Replica)],
+            },
+            new Timestamp(4),
+            database: null
+        ); // the generation is the same
         Assert.Equal(Replica, again.Storage.MetaRange.Replicas.Single().Id);
     }
 
@@ -153,7 +187,14 @@ public sealed class NodeStorageTests : IDisposable
             node.Storage.RememberMetaRange(formed, default, database: null);
             node.Storage.JoinDatabase(own);
             node.Storage.RememberMetaRange(formed with { Replicas = [new("node8", Other)] }, new Timestamp(9), foreign);
-            node.Storage.RememberMetaRange(formed with { Replicas = [new("node9", Other)] }, new Timestamp(9), database: null);
+            node.Storage.RememberMetaRange(
+                formed with
+                {
+                    Replicas = [new("node9", Other)],
+                },
+                new Timestamp(9),
+                database: null
+            );
             Assert.Equal("node1", node.Storage.MetaRange.Nodes.Single());
         }
 
@@ -176,7 +217,13 @@ public sealed class NodeStorageTests : IDisposable
         Directory.Delete(file);
         node.Storage.RememberMetaRange(formed, new Timestamp(3), database: null);
 
-        Assert.Equal(Replica, MetaRangeFile.Load(new NativeFileSystem(), Path.Combine(_directory.Path, "node1"))!.MetaRange.Replicas.Single().Id);
+        Assert.Equal(
+            Replica,
+            MetaRangeFile
+                .Load(new NativeFileSystem(), Path.Combine(_directory.Path, "node1"))!
+                .MetaRange.Replicas.Single()
+                .Id
+        );
     }
 
     [Fact]
@@ -188,7 +235,11 @@ public sealed class NodeStorageTests : IDisposable
         }
 
         var formed = new RangeDescriptor(RangeId.Meta, "system.meta", [], null, Generation: 1, [new("node1", Replica)]);
-        await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "node1", "meta.json"), MetaRows.Encode(formed), TestContext.Current.CancellationToken);
+        await File.WriteAllBytesAsync(
+            Path.Combine(_directory.Path, "node1", "meta.json"),
+            MetaRows.Encode(formed),
+            TestContext.Current.CancellationToken
+        );
 
         await using var node = await StartAsync();
         Assert.Equal((0UL, Replica), (node.Storage.MetaPlace.AsOf, node.Storage.MetaRange.Replicas.Single().Id));
@@ -209,7 +260,9 @@ public sealed class NodeStorageTests : IDisposable
     [Fact]
     public async Task An_even_number_of_bootstrap_nodes_is_refused()
     {
-        var refused = await Assert.ThrowsAsync<NodeStartException>(() => StorageRig.StartAsync(_directory, "node1", "node1", "node2"));
+        var refused = await Assert.ThrowsAsync<NodeStartException>(() =>
+            StorageRig.StartAsync(_directory, "node1", "node1", "node2")
+        );
         Assert.Equal("node node1: 2 bootstrap nodes: must be an odd number, at most 7", refused.Message);
     }
 }

@@ -22,7 +22,8 @@ public sealed class ReplicaManifestTests : IDisposable
 
     private ReplicaManifest Load() => ReplicaManifest.Load(new NativeFileSystem(), _directory.Path);
 
-    private static PlannedReplica[] Plan(Guid replica, RangeConfiguration? initial = null) => [new(Range, replica, initial ?? Voters)];
+    private static PlannedReplica[] Plan(Guid replica, RangeConfiguration? initial = null) =>
+        [new(Range, replica, initial ?? Voters)];
 
     [Fact]
     public void What_is_listed_is_there_after_a_restart()

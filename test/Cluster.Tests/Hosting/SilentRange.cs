@@ -7,7 +7,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-/// <summary>A range that nobody is expected to ask: what a test asks nevertheless, its own kind of range answers.</summary>
+/// <summary>
+/// A range that nobody is expected to ask: what a test asks nevertheless, its own kind of range answers.
+/// </summary>
 internal abstract class SilentRange : IKeyRangeGrain
 {
     public virtual ValueTask<WriteResult> WriteAsync(RangeWrite request) => throw Unexpected();
@@ -18,7 +20,10 @@ internal abstract class SilentRange : IKeyRangeGrain
 
     public virtual ValueTask<HistoryResult> HistoryAsync(RangeHistory request) => throw Unexpected();
 
-    public virtual ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) => throw Unexpected();
+    public virtual ValueTask<RangeChangesResult> ChangesAsync(
+        RangeChanges request,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
 
     public virtual ValueTask<PrepareResult> PrepareAsync(RangePrepare request) => throw Unexpected();
 

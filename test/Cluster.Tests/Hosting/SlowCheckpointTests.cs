@@ -14,12 +14,17 @@ public sealed class SlowCheckpointTests : IAsyncLifetime
 
     private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1], new StorageOptions
-    {
-        CheckpointBytesPerSecond = 1,
-        MaintenanceInterval = TimeSpan.FromMilliseconds(20),
-        Wal = WalOptions.Default with { MinCheckpointBytes = 1 << 20 },
-    });
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1],
+            new StorageOptions
+            {
+                CheckpointBytesPerSecond = 1,
+                MaintenanceInterval = TimeSpan.FromMilliseconds(20),
+                Wal = WalOptions.Default with { MinCheckpointBytes = 1 << 20 },
+            }
+        );
 
     public async ValueTask DisposeAsync()
     {

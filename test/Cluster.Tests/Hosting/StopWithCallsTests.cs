@@ -27,8 +27,14 @@ public sealed class StopWithCallsTests
             return null;
         };
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
-            services.AddSingleton<ISagaService>(service).AddSingleton<IOutgoingGrainCallFilter>(wakes));
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) => services.AddSingleton<ISagaService>(service).AddSingleton<IOutgoingGrainCallFilter>(wakes)
+        );
         var client = new SagaClient(cluster);
         await client.DefineAsync("four", SagaClient.Definition);
         Assert.Null((await client.StartAsync(0, "under-way", "four")).Failure);
@@ -42,8 +48,17 @@ public sealed class StopWithCallsTests
     {
         var ranges = DispatchProxy.Create<ITransactionRanges, EndlessRanges>();
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
-            services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransactionRecoveries>(provider, ranges)));
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) =>
+                services.AddSingleton(provider =>
+                    ActivatorUtilities.CreateInstance<TransactionRecoveries>(provider, ranges)
+                )
+        );
         var now = cluster.Service<HybridLogicalClock>(0).Now();
         cluster.Service<RecoveryReports>(0).Recover(new TransactionId(now, 1), [RangeId.Meta], now, now);
         await ((EndlessRanges)ranges).Entered.Task.WaitAsync(Hanging.Limit, Token);
@@ -51,7 +66,8 @@ public sealed class StopWithCallsTests
         await AssertStopsAsync(cluster);
     }
 
-    private static async Task AssertStopsAsync(GrainDbCluster cluster) => Assert.Null(await Record.ExceptionAsync(() => cluster.StopAsync(0).WaitAsync(Hanging.Limit, Token)));
+    private static async Task AssertStopsAsync(GrainDbCluster cluster) =>
+        Assert.Null(await Record.ExceptionAsync(() => cluster.StopAsync(0).WaitAsync(Hanging.Limit, Token)));
 
 #pragma warning disable CA1852 // A dispatch proxy's base must be open: the proxy derives from it.
     internal class EndlessRanges : DispatchProxy
@@ -72,7 +88,10 @@ public sealed class StopWithCallsTests
 
         public Task Invoke(IOutgoingGrainCallContext context)
         {
-            if (context.InterfaceMethod.DeclaringType != typeof(ISagaGrain) || context.MethodName != nameof(ISagaGrain.WakeAsync))
+            if (
+                context.InterfaceMethod.DeclaringType != typeof(ISagaGrain)
+                || context.MethodName != nameof(ISagaGrain.WakeAsync)
+            )
                 return context.Invoke();
             Entered.TrySetResult();
             return new TaskCompletionSource().Task;

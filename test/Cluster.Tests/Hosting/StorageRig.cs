@@ -11,12 +11,14 @@ internal sealed class StorageRig : ISiloLifecycle, IAsyncDisposable
 {
     private ILifecycleObserver? _storageLifecycle;
 
-    private StorageRig(NodeOptions node) => Storage = new NodeStorage(
-        node,
-        new StorageOptions(),
-        new NativeFileSystem(),
-        new HybridLogicalClock(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset),
-        NullLogger<NodeStorage>.Instance);
+    private StorageRig(NodeOptions node) =>
+        Storage = new NodeStorage(
+            node,
+            new StorageOptions(),
+            new NativeFileSystem(),
+            new HybridLogicalClock(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset),
+            NullLogger<NodeStorage>.Instance
+        );
 
     public NodeStorage Storage { get; }
 
@@ -26,7 +28,14 @@ internal sealed class StorageRig : ISiloLifecycle, IAsyncDisposable
 
     public static async Task<StorageRig> StartAsync(TestDirectory directory, string node, params string[] bootstrap)
     {
-        var rig = new StorageRig(new NodeOptions { Name = node, DataDirectory = Path.Combine(directory.Path, node), BootstrapNodes = bootstrap });
+        var rig = new StorageRig(
+            new NodeOptions
+            {
+                Name = node,
+                DataDirectory = Path.Combine(directory.Path, node),
+                BootstrapNodes = bootstrap,
+            }
+        );
         rig.Storage.Participate(rig);
         await rig._storageLifecycle!.OnStart(TestContext.Current.CancellationToken);
         return rig;

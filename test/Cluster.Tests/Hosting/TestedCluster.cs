@@ -17,19 +17,32 @@ using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-/// <summary>What our own tests do with a cluster besides what its users can: they name nodes by number, and reach into them.</summary>
+/// <summary>
+/// What our own tests do with a cluster besides what its users can: they name nodes by number, and reach into them.
+/// </summary>
 internal static class TestedCluster
 {
     extension(GrainDbCluster)
     {
-        /// <summary>The time that a request is given. Twice what the API gives by default; not more, since some tests have requests that nobody can answer.</summary>
+        /// <summary>
+        /// The time that a request is given. Twice what the API gives by default; not more, since some tests have
+        /// requests that nobody can answer.
+        /// </summary>
         public static TimeSpan Timeout => TimeSpan.FromSeconds(20);
 
-        public static Task<GrainDbCluster> StartAsync(TestDirectory directory, double[] weights, StorageOptions storage) =>
-            GrainDbCluster.StartAsync(directory, weights, storage, new Network(), buriesFast: false);
+        public static Task<GrainDbCluster> StartAsync(
+            TestDirectory directory,
+            double[] weights,
+            StorageOptions storage
+        ) => GrainDbCluster.StartAsync(directory, weights, storage, new Network(), buriesFast: false);
 
-        public static Task<GrainDbCluster> StartAsync(TestDirectory directory, double[] weights, StorageOptions storage, Network network, bool buriesFast) =>
-            GrainDbCluster.StartAsync(directory, weights, storage, network, buriesFast, static (_, _) => { });
+        public static Task<GrainDbCluster> StartAsync(
+            TestDirectory directory,
+            double[] weights,
+            StorageOptions storage,
+            Network network,
+            bool buriesFast
+        ) => GrainDbCluster.StartAsync(directory, weights, storage, network, buriesFast, static (_, _) => { });
 
         /// <param name="directory">The nodes' data.</param>
         /// <param name="weights">One node each.</param>
@@ -38,40 +51,58 @@ internal static class TestedCluster
         /// <param name="buriesFast">A silo that was killed or is cut off is declared dead within a few seconds.</param>
         /// <param name="configure">Adds what a test brings to the services of each node.</param>
         public static Task<GrainDbCluster> StartAsync(
-            TestDirectory directory, double[] weights, StorageOptions storage, Network network, bool buriesFast, Action<string, IServiceCollection> configure) => GrainDbCluster.StartAsync(
-            new ClusterPlan
-            {
-                Nodes = [.. weights.Select((weight, index) => ($"Silo_{index}", weight))],
-                DataDirectory = directory.Path,
-                Storage = storage,
-                Network = network,
-                ServesHttp = false,
-                Patience = Hanging.Limit,
-                ConfigureNode = (name, silo) =>
+            TestDirectory directory,
+            double[] weights,
+            StorageOptions storage,
+            Network network,
+            bool buriesFast,
+            Action<string, IServiceCollection> configure
+        ) =>
+            GrainDbCluster.StartAsync(
+                new ClusterPlan
                 {
-                    silo.Services.AddSingleton(services => new GatedDecisions(services.GetRequiredService<TransactionRanges>(), services.GetRequiredService<NodeResolutions>()));
-                    silo.Services.AddSingleton<ITransactionRanges>(services => services.GetRequiredService<GatedDecisions>());
-                    silo.Services.AddSingleton<IResolutions>(services => services.GetRequiredService<GatedDecisions>());
-                    if (buriesFast)
-                        silo.Configure<ClusterMembershipOptions>(BuryFast);
+                    Nodes = [.. weights.Select((weight, index) => ($"Silo_{index}", weight))],
+                    DataDirectory = directory.Path,
+                    Storage = storage,
+                    Network = network,
+                    ServesHttp = false,
+                    Patience = Hanging.Limit,
+                    ConfigureNode = (name, silo) =>
+                    {
+                        silo.Services.AddSingleton(services => new GatedDecisions(
+                            services.GetRequiredService<TransactionRanges>(),
+                            services.GetRequiredService<NodeResolutions>()
+                        ));
+                        silo.Services.AddSingleton<ITransactionRanges>(services =>
+                            services.GetRequiredService<GatedDecisions>()
+                        );
+                        silo.Services.AddSingleton<IResolutions>(services =>
+                            services.GetRequiredService<GatedDecisions>()
+                        );
+                        if (buriesFast)
+                            silo.Configure<ClusterMembershipOptions>(BuryFast);
 
-                    // The first placement of a cluster would come in the middle of a test. A test that wants the balancer sets the time, and waits for it.
-                    silo.Services.Node.BalanceAfter = TimeSpan.MaxValue;
-                    configure(name, silo.Services);
-                },
-            });
+                        // The first placement of a cluster would come in the middle of a test. A test that wants the
+                        // balancer sets the time, and waits for it.
+                        silo.Services.Node.BalanceAfter = TimeSpan.MaxValue;
+                        configure(name, silo.Services);
+                    },
+                }
+            );
     }
 
     extension(IServiceCollection services)
     {
         /// <summary>The settings of a node that is about to start.</summary>
-        public NodeOptions Node => (NodeOptions)services.Last(service => service.ServiceType == typeof(NodeOptions)).ImplementationInstance!;
+        public NodeOptions Node =>
+            (NodeOptions)services.Last(service => service.ServiceType == typeof(NodeOptions)).ImplementationInstance!;
     }
 
     extension(GrainDbCluster cluster)
     {
         /// <summary>The silos that run, by their nodes' names.</summary>
-        public IReadOnlyDictionary<string, SiloAddress> Silos => cluster.Nodes.Where(node => node.IsRunning).ToDictionary(node => node.Name, node => node.Silo.SiloAddress);
+        public IReadOnlyDictionary<string, SiloAddress> Silos =>
+            cluster.Nodes.Where(node => node.IsRunning).ToDictionary(node => node.Name, node => node.Silo.SiloAddress);
 
         public IKeyValueStore Keys(int node) => cluster.Service<IKeyValueStore>(node);
 
@@ -89,12 +120,22 @@ internal static class TestedCluster
 
         /// <summary>Whether a node logged an event of this id whose text has these words.</summary>
         public bool HasLogged(int node, int id, params string[] words) =>
-            cluster.Nodes[node].Events.Events.Any(entry => entry.Id == id && Array.TrueForAll(words, word => entry.Message.Contains(word, StringComparison.Ordinal)));
+            cluster
+                .Nodes[node]
+                .Events.Events.Any(entry =>
+                    entry.Id == id
+                    && Array.TrueForAll(words, word => entry.Message.Contains(word, StringComparison.Ordinal))
+                );
 
-        /// <summary>Waits until the balancer has placed all ranges for the nodes that there are, and the ranges have arrived.</summary>
-        public Task UntilBalancedAsync() => cluster.UntilAsync(async () =>
-            await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken) is { Balancer.SplitKeyspaces: null, Moves: [] } snapshot
-            && snapshot.Balancer.Basis == PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost));
+        /// <summary>
+        /// Waits until the balancer has placed all ranges for the nodes that there are, and the ranges have arrived.
+        /// </summary>
+        public Task UntilBalancedAsync() =>
+            cluster.UntilAsync(async () =>
+                await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken)
+                    is { Balancer.SplitKeyspaces: null, Moves: [] } snapshot
+                && snapshot.Balancer.Basis == PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost)
+            );
 
         /// <summary>Stops a node as an operator would.</summary>
         public Task StopAsync(int node) => cluster.StopAsync(cluster.Nodes[node]);
@@ -106,11 +147,14 @@ internal static class TestedCluster
         public void CrashFiles(int node) => GrainDbCluster.FilesOf(cluster.Nodes[node]).Crash();
 
         /// <summary>The disk of a node takes nothing for a while.</summary>
-        public void FailWrites(int node, bool fail) => GrainDbCluster.FilesOf(cluster.Nodes[node]).Disturbance = !fail ? null : static (path, _) =>
-        {
-            if (path.Contains("/ranges/", StringComparison.Ordinal))
-                throw new WalIOException("write", path, errno: 5, "the volume is away");
-        };
+        public void FailWrites(int node, bool fail) =>
+            GrainDbCluster.FilesOf(cluster.Nodes[node]).Disturbance = !fail
+                ? null
+                : static (path, _) =>
+                {
+                    if (path.Contains("/ranges/", StringComparison.Ordinal))
+                        throw new WalIOException("write", path, errno: 5, "the volume is away");
+                };
 
         /// <summary>From now on syncs of a range's files on a node do not return before the result is set.</summary>
         public ManualResetEventSlim HangFiles(int node, RangeId range)
@@ -135,16 +179,47 @@ internal static class TestedCluster
         /// <summary>Starts a node without healing anything or waiting until it is of use.</summary>
         public Task StartAgainAsync(int node) => cluster.StartNodeAsync(cluster.Nodes[node]);
 
-        public async Task<WriteResult> PutAsync(int node, string keyspace, string key, string value, WriteCondition condition = default) =>
-            await cluster.Keys(node).WriteAsync(
-                keyspace,
-                new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(value), "text/plain", condition, null),
-                new WriteOptions(WriteLevel.Quorum, null),
-                GrainDbCluster.Timeout,
-                TestContext.Current.CancellationToken);
+        public async Task<WriteResult> PutAsync(
+            int node,
+            string keyspace,
+            string key,
+            string value,
+            WriteCondition condition = default
+        ) =>
+            await cluster
+                .Keys(node)
+                .WriteAsync(
+                    keyspace,
+                    new KeyWrite(
+                        Encoding.UTF8.GetBytes(key),
+                        WriteKind.Put,
+                        Encoding.UTF8.GetBytes(value),
+                        "text/plain",
+                        condition,
+                        null
+                    ),
+                    new WriteOptions(WriteLevel.Quorum, null),
+                    GrainDbCluster.Timeout,
+                    TestContext.Current.CancellationToken
+                );
 
-        public async Task<ReadResult> GetAsync(int node, string keyspace, string key, Timestamp asOf = default, ReadConsistency consistency = default) =>
-            await cluster.Keys(node).ReadAsync(keyspace, Encoding.UTF8.GetBytes(key), asOf, consistency, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        public async Task<ReadResult> GetAsync(
+            int node,
+            string keyspace,
+            string key,
+            Timestamp asOf = default,
+            ReadConsistency consistency = default
+        ) =>
+            await cluster
+                .Keys(node)
+                .ReadAsync(
+                    keyspace,
+                    Encoding.UTF8.GetBytes(key),
+                    asOf,
+                    consistency,
+                    GrainDbCluster.Timeout,
+                    TestContext.Current.CancellationToken
+                );
     }
 
     private static void BuryFast(ClusterMembershipOptions options)

@@ -5,7 +5,10 @@ using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-/// <summary>A cluster in which no node is ever declared dead. So a request that waits for a silent node fails, however much time it has.</summary>
+/// <summary>
+/// A cluster in which no node is ever declared dead. So a request that waits for a silent node fails, however much time
+/// it has.
+/// </summary>
 internal sealed class UnburiedCluster : IAsyncDisposable
 {
     private readonly TestDirectory _directory = new();
@@ -16,13 +19,25 @@ internal sealed class UnburiedCluster : IAsyncDisposable
 
     public async Task StartAsync(int nodes, Action<IServiceCollection>? configure = null)
     {
-        Cluster = await GrainDbCluster.StartAsync(_directory, [.. Enumerable.Repeat(1.0, nodes)], new StorageOptions(), Network, buriesFast: false, (_, services) =>
-        {
-            services.Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false);
-            configure?.Invoke(services);
-        });
-        await Cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, nodes).All(
-            node => Cluster.Service<MetaCache>(node).Current is { AvoidsSilentNodes: true })));
+        Cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [.. Enumerable.Repeat(1.0, nodes)],
+            new StorageOptions(),
+            Network,
+            buriesFast: false,
+            (_, services) =>
+            {
+                services.Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false);
+                configure?.Invoke(services);
+            }
+        );
+        await Cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable
+                    .Range(0, nodes)
+                    .All(node => Cluster.Service<MetaCache>(node).Current is { AvoidsSilentNodes: true })
+            )
+        );
     }
 
     /// <summary>A node that is killed refuses calls, and one that is not swallows them.</summary>

@@ -32,14 +32,21 @@ public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeN
     [Theory]
     [InlineData(ReadLevel.Session)]
     [InlineData(ReadLevel.Bounded)]
-    public async Task A_session_sees_its_own_writes_and_a_bound_of_nothing_the_newest_through_every_node(ReadLevel level)
+    public async Task A_session_sees_its_own_writes_and_a_bound_of_nothing_the_newest_through_every_node(
+        ReadLevel level
+    )
     {
         for (var round = 0; round < 30; round++)
         {
             var written = await _cluster.PutAsync(round % 3, "default", "key", $"value-{round}");
             for (var reader = 0; reader < 3; reader++)
             {
-                var read = await _cluster.GetAsync(reader, "default", "key", consistency: new ReadConsistency(level, TimeSpan.Zero, written.Version, LocalOnly: false));
+                var read = await _cluster.GetAsync(
+                    reader,
+                    "default",
+                    "key",
+                    consistency: new ReadConsistency(level, TimeSpan.Zero, written.Version, LocalOnly: false)
+                );
                 Assert.Null(read.Failure);
                 Assert.Equal(written.Version, read.Version);
             }
@@ -76,7 +83,11 @@ public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeN
         for (var round = 0; round < 50; round++)
         {
             var expected = new WriteCondition(ConditionKind.VersionEquals, current);
-            var attempts = await Task.WhenAll(Enumerable.Range(0, 16).Select(client => _cluster.PutAsync(client % 3, "default", "hot", $"{client}", expected)));
+            var attempts = await Task.WhenAll(
+                Enumerable
+                    .Range(0, 16)
+                    .Select(client => _cluster.PutAsync(client % 3, "default", "hot", $"{client}", expected))
+            );
             var winner = Assert.Single(attempts, attempt => attempt.Failure is null);
             Assert.All(attempts.Where(attempt => attempt.Failure is not null), attempt =>
             {

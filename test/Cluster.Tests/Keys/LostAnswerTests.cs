@@ -77,6 +77,14 @@ public sealed class LostAnswerTests
     private Task<WriteResult> Begin(IdempotencyStamp? stamp)
     {
         var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "1"u8.ToArray(), "", default, null);
-        return _ranges.Keys.WriteAsync("wide", write, new WriteOptions(WriteLevel.Quorum, stamp), Hanging.Limit, TestContext.Current.CancellationToken).AsTask();
+        return _ranges
+            .Keys.WriteAsync(
+                "wide",
+                write,
+                new WriteOptions(WriteLevel.Quorum, stamp),
+                Hanging.Limit,
+                TestContext.Current.CancellationToken
+            )
+            .AsTask();
     }
 }

@@ -10,8 +10,18 @@ public sealed class ReadRoutingTests
 {
     private static readonly TimeSpan Budget = TimeSpan.FromSeconds(10);
     private static readonly ReadConsistency Eventual = new(ReadLevel.Eventual, default, default, LocalOnly: false);
-    private static readonly ReadConsistency LocalOnly = new(ReadLevel.Bounded, TimeSpan.FromMilliseconds(50), default, LocalOnly: true);
-    private static readonly ReadConsistency Session = new(ReadLevel.Session, default, new Timestamp(700), LocalOnly: false);
+    private static readonly ReadConsistency LocalOnly = new(
+        ReadLevel.Bounded,
+        TimeSpan.FromMilliseconds(50),
+        default,
+        LocalOnly: true
+    );
+    private static readonly ReadConsistency Session = new(
+        ReadLevel.Session,
+        default,
+        new Timestamp(700),
+        LocalOnly: false
+    );
 
     [Fact]
     public async Task A_linearizable_read_is_the_leader_s()
@@ -32,7 +42,11 @@ public sealed class ReadRoutingTests
     [InlineData("n4", "5@n1")]
     [InlineData("n4", "5@n2", "n1")]
     [InlineData("n4", "5@n3", "n1", "n2")]
-    public async Task Any_other_read_is_the_node_s_own_replica_s_or_the_first_live_one_s(string node, string asked, params string[] down)
+    public async Task Any_other_read_is_the_node_s_own_replica_s_or_the_first_live_one_s(
+        string node,
+        string asked,
+        params string[] down
+    )
     {
         var ranges = new FakeRanges(node, down);
         var replica = ranges.Replica(FakeRanges.Left, asked.Split('@')[1]).Serves(closed: 800, stalenessMs: 5);
@@ -159,7 +173,10 @@ public sealed class ReadRoutingTests
         Assert.Equal(TimeSpan.FromMilliseconds(20), page.Staleness);
         Assert.Equal(["5@n2", "6@n2"], ranges.Asked);
         Assert.Equal((Timestamp.Zero, LocalOnly), (left.Scans[0].AsOf, left.Scans[0].Consistency));
-        Assert.Equal((new Timestamp(800), Eventual with { LocalOnly = true }), (right.Scans[0].AsOf, right.Scans[0].Consistency));
+        Assert.Equal(
+            (new Timestamp(800), Eventual with { LocalOnly = true }),
+            (right.Scans[0].AsOf, right.Scans[0].Consistency)
+        );
     }
 
     [Fact]
@@ -201,7 +218,9 @@ public sealed class ReadRoutingTests
         var page = await ScanAsync(ranges, Session with { Seen = seen });
 
         Assert.True(page.ReadTimestamp > seen, $"{page.ReadTimestamp} {seen}");
-        Assert.All([FakeRanges.Left, FakeRanges.Right], range => Assert.Equal(page.ReadTimestamp, Assert.Single(ranges.Leader(range).Scans).AsOf));
+        Assert.All([FakeRanges.Left, FakeRanges.Right], range =>
+            Assert.Equal(page.ReadTimestamp, Assert.Single(ranges.Leader(range).Scans).AsOf)
+        );
     }
 
     [Fact]
@@ -218,21 +237,48 @@ public sealed class ReadRoutingTests
     [InlineData(WriteLevel.Quorum, 10_000, 0)]
     [InlineData(WriteLevel.All, 10_000, 9_900)]
     [InlineData(WriteLevel.All, 100, 75)]
-    public async Task A_write_at_all_waits_for_the_others_no_longer_than_its_caller(WriteLevel level, int timeoutMs, int patienceMs)
+    public async Task A_write_at_all_waits_for_the_others_no_longer_than_its_caller(
+        WriteLevel level,
+        int timeoutMs,
+        int patienceMs
+    )
     {
         var ranges = new FakeRanges("n2");
         var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "x"u8.ToArray(), "", WriteCondition.None, null);
 
-        var written = await ranges.Keys.WriteAsync("wide", write, new WriteOptions(level, null), TimeSpan.FromMilliseconds(timeoutMs), TestContext.Current.CancellationToken);
+        var written = await ranges.Keys.WriteAsync(
+            "wide",
+            write,
+            new WriteOptions(level, null),
+            TimeSpan.FromMilliseconds(timeoutMs),
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Null(written.Failure);
         var sent = Assert.Single(ranges.Leader(FakeRanges.Left).Writes);
         Assert.Equal((level, TimeSpan.FromMilliseconds(patienceMs)), (sent.Level, sent.Patience));
     }
 
-    private static async Task<ReadResult> ReadAsync(FakeRanges ranges, ReadConsistency consistency, Timestamp asOf = default) =>
-        await ranges.Keys.ReadAsync("wide", "a"u8.ToArray(), asOf, consistency, Budget, TestContext.Current.CancellationToken);
+    private static async Task<ReadResult> ReadAsync(
+        FakeRanges ranges,
+        ReadConsistency consistency,
+        Timestamp asOf = default
+    ) =>
+        await ranges.Keys.ReadAsync(
+            "wide",
+            "a"u8.ToArray(),
+            asOf,
+            consistency,
+            Budget,
+            TestContext.Current.CancellationToken
+        );
 
-    private static async Task<ScanResult> ScanAsync(FakeRanges ranges, ReadConsistency consistency) => await ranges.Keys.ScanAsync(
-        "wide", new ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: false, ResumeKey: null), consistency, Budget, TestContext.Current.CancellationToken);
+    private static async Task<ScanResult> ScanAsync(FakeRanges ranges, ReadConsistency consistency) =>
+        await ranges.Keys.ScanAsync(
+            "wide",
+            new ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: false, ResumeKey: null),
+            consistency,
+            Budget,
+            TestContext.Current.CancellationToken
+        );
 }

@@ -23,12 +23,18 @@ public sealed class HalfMadeKeyspaceTests
         await cluster.StopAsync(0);
 
         await BeginAsync(cluster.Service<MetaRequests>(1));
-        await cluster.UntilAsync(async () => (await cluster.Keyspaces(2).GetAsync("half", TestContext.Current.CancellationToken)) is not null);
+        await cluster.UntilAsync(async () =>
+            (await cluster.Keyspaces(2).GetAsync("half", TestContext.Current.CancellationToken)) is not null
+        );
         Assert.Null((await cluster.PutAsync(1, "half", "k", "v")).Failure);
 
         await BeginDeletingAsync(cluster.Service<MetaRequests>(1), "half");
         await cluster.UntilAsync(async () =>
-            (await cluster.Service<MetaRequests>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("half") is null);
+            (await cluster.Service<MetaRequests>(2).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace(
+                "half"
+            )
+                is null
+        );
     }
 
     [Theory]
@@ -38,9 +44,17 @@ public sealed class HalfMadeKeyspaceTests
     {
         var retirements = new Retirements();
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
-            services.AddSingleton<IIncomingGrainCallFilter>(retirements));
-        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "half" }, TestContext.Current.CancellationToken);
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(retirements)
+        );
+        await cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = "half" }, TestContext.Current.CancellationToken);
         await BeginDeletingAsync(cluster.Service<MetaRequests>(0), name);
         await cluster.StopAsync(0);
 
@@ -57,12 +71,28 @@ public sealed class HalfMadeKeyspaceTests
         {
             var snapshot = await meta.RefreshAsync(TestContext.Current.CancellationToken);
             var range = new RangeId(snapshot.Catalog.NextRangeId);
-            var replicas = new[] { new ReplicaDescriptor("Silo_1", Guid.NewGuid()), new ReplicaDescriptor("Silo_2", Guid.NewGuid()) };
-            if (await meta.TryChangeAsync(
-                snapshot,
-                snapshot.Catalog with { NextRangeId = range.Value + 1 },
-                [MetaChange.Put(Half, KeyspaceState.Creating), MetaChange.Put(MetaRows.RangeKey(range), new RangeDescriptor(range, "half", [], null, Generation: 1, replicas))],
-                TestContext.Current.CancellationToken))
+            var replicas = new[]
+            {
+                new ReplicaDescriptor("Silo_1", Guid.NewGuid()),
+                new ReplicaDescriptor("Silo_2", Guid.NewGuid()),
+            };
+            if (
+                await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog with
+                    {
+                        NextRangeId = range.Value + 1,
+                    },
+                    [
+                        MetaChange.Put(Half, KeyspaceState.Creating),
+                        MetaChange.Put(
+                            MetaRows.RangeKey(range),
+                            new RangeDescriptor(range, "half", [], null, Generation: 1, replicas)
+                        ),
+                    ],
+                    TestContext.Current.CancellationToken
+                )
+            )
                 return;
         }
     }
@@ -73,12 +103,21 @@ public sealed class HalfMadeKeyspaceTests
         while (true)
         {
             var snapshot = await meta.RefreshAsync(TestContext.Current.CancellationToken);
-            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(snapshot.FindKeyspace(name)!.Keyspace, KeyspaceState.Deleting)], TestContext.Current.CancellationToken))
+            if (
+                await meta.TryChangeAsync(
+                    snapshot,
+                    snapshot.Catalog,
+                    [MetaChange.Put(snapshot.FindKeyspace(name)!.Keyspace, KeyspaceState.Deleting)],
+                    TestContext.Current.CancellationToken
+                )
+            )
                 return;
         }
     }
 
-    /// <summary>Fails the last step of a deletion until it may succeed, and then tells whether the node was ready at that step.</summary>
+    /// <summary>
+    /// Fails the last step of a deletion until it may succeed, and then tells whether the node was ready at that step.
+    /// </summary>
     private sealed class Retirements : IIncomingGrainCallFilter
     {
         public bool Succeed { get; set; }
@@ -91,7 +130,9 @@ public sealed class HalfMadeKeyspaceTests
                 return context.Invoke();
             if (!Succeed)
                 throw new TimeoutException();
-            WasReady.TrySetResult(context.TargetContext.ActivationServices.GetRequiredService<DatabaseMembership>().FirstReady.IsCompleted);
+            WasReady.TrySetResult(
+                context.TargetContext.ActivationServices.GetRequiredService<DatabaseMembership>().FirstReady.IsCompleted
+            );
             return context.Invoke();
         }
     }

@@ -7,9 +7,13 @@ namespace GrainDb.Cluster.Tests.Meta;
 
 public sealed class KeyspacePlacementTests
 {
-    private static readonly HashRing Ring = new(1, Enumerable.Range(1, 5).Select(number => new RingNode($"node{number}", 1)));
+    private static readonly HashRing Ring = new(
+        1,
+        Enumerable.Range(1, 5).Select(number => new RingNode($"node{number}", 1))
+    );
 
-    private static RingRange[] Ranges => [.. Enumerable.Range(0, 64).Select(index => new RingRange(new RangeId(index + 1), (ulong)index << 58, []))];
+    private static RingRange[] Ranges =>
+        [.. Enumerable.Range(0, 64).Select(index => new RingRange(new RangeId(index + 1), (ulong)index << 58, []))];
 
     [Fact]
     public void With_all_nodes_up_it_is_the_rings_own_placement()
@@ -40,7 +44,10 @@ public sealed class KeyspacePlacementTests
             Assert.Equal(3, nodes.Distinct().Count());
             Assert.Equal(up, nodes.Take(2).Order(StringComparer.Ordinal));
         });
-        Assert.Equal(["node2", "node4", "node5"], placed.Select(nodes => nodes[2]).Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["node2", "node4", "node5"],
+            placed.Select(nodes => nodes[2]).Distinct().Order(StringComparer.Ordinal)
+        );
     }
 
     [Theory]

@@ -19,11 +19,17 @@ public sealed class MetaElectionTests
     public async Task A_look_and_a_change_wait_until_it_is_led()
     {
         _ranges.Meta.Electing = Elections;
-        var snapshot = await _ranges.PassTimeAsync(_ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken));
+        var snapshot = await _ranges.PassTimeAsync(
+            _ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal(Elections, _ranges.Meta.Refusals);
 
         _ranges.Meta.Electing = Elections;
-        Assert.True(await _ranges.PassTimeAsync(_ranges.Requests.TryChangeAsync(snapshot, snapshot.Catalog, [], TestContext.Current.CancellationToken)));
+        Assert.True(
+            await _ranges.PassTimeAsync(
+                _ranges.Requests.TryChangeAsync(snapshot, snapshot.Catalog, [], TestContext.Current.CancellationToken)
+            )
+        );
         Assert.Equal(2 * Elections, _ranges.Meta.Refusals);
     }
 
@@ -33,7 +39,9 @@ public sealed class MetaElectionTests
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         _ranges.Time.Advance(Budget);
         _ranges.Meta.Electing = 1;
-        await Assert.ThrowsAsync<GrainDbException>(() => _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken));
+        await Assert.ThrowsAsync<GrainDbException>(() =>
+            _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal(Budget, _ranges.Cache.Age);
 
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken); // nothing has changed
@@ -45,14 +53,18 @@ public sealed class MetaElectionTests
     {
         var snapshot = await _ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken);
         _ranges.Meta.Interfere();
-        Assert.False(await _ranges.Requests.TryChangeAsync(snapshot, snapshot.Catalog, [], TestContext.Current.CancellationToken));
+        Assert.False(
+            await _ranges.Requests.TryChangeAsync(snapshot, snapshot.Catalog, [], TestContext.Current.CancellationToken)
+        );
     }
 
     [Fact]
     public async Task Who_has_no_time_left_is_told_why()
     {
         _ranges.Meta.Electing = int.MaxValue;
-        var failed = await Assert.ThrowsAsync<GrainDbException>(() => _ranges.PassTimeAsync(_ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken), stepMs: 100));
+        var failed = await Assert.ThrowsAsync<GrainDbException>(() =>
+            _ranges.PassTimeAsync(_ranges.Requests.RefreshAsync(TestContext.Current.CancellationToken), stepMs: 100)
+        );
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (failed.Failure.Code, failed.Failure.Outcome));
     }
 
@@ -73,22 +85,37 @@ public sealed class MetaElectionTests
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         Assert.Equal(ErrorCode.KeyspaceNotFound, (await _ranges.PassTimeAsync(ReadAsync("never"))).Failure!.Code);
         _ranges.Meta.Electing = int.MaxValue;
-        Assert.Equal(ErrorCode.Unavailable, (await _ranges.PassTimeAsync(ReadAsync("never"), stepMs: 100)).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.Unavailable,
+            (await _ranges.PassTimeAsync(ReadAsync("never"), stepMs: 100)).Failure!.Code
+        );
     }
 
     [Fact]
     public async Task Transactions_are_told_so_by_nobody_else_either()
     {
         var ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence);
-        Task<IKeyspaceRoutes?> FindAsync(string keyspace) => ranges.FindKeyspaceAsync(keyspace, Budget, TestContext.Current.CancellationToken).AsTask();
+        Task<IKeyspaceRoutes?> FindAsync(string keyspace) =>
+            ranges.FindKeyspaceAsync(keyspace, Budget, TestContext.Current.CancellationToken).AsTask();
 
         Assert.Null(await _ranges.PassTimeAsync(FindAsync("never")));
         _ranges.Meta.Electing = int.MaxValue;
         Assert.NotNull(await _ranges.PassTimeAsync(FindAsync("wide")));
-        var failed = await Assert.ThrowsAsync<GrainDbException>(() => _ranges.PassTimeAsync(FindAsync("never"), stepMs: 100));
+        var failed = await Assert.ThrowsAsync<GrainDbException>(() =>
+            _ranges.PassTimeAsync(FindAsync("never"), stepMs: 100)
+        );
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (failed.Failure.Code, failed.Failure.Outcome));
     }
 
     private Task<ReadResult> ReadAsync(string keyspace) =>
-        _ranges.Keys.ReadAsync(keyspace, "a"u8.ToArray(), Timestamp.Zero, ReadConsistency.Linearizable, Budget, TestContext.Current.CancellationToken).AsTask();
+        _ranges
+            .Keys.ReadAsync(
+                keyspace,
+                "a"u8.ToArray(),
+                Timestamp.Zero,
+                ReadConsistency.Linearizable,
+                Budget,
+                TestContext.Current.CancellationToken
+            )
+            .AsTask();
 }

@@ -24,11 +24,15 @@ public sealed class MetaFormationTests
         Assert.Equal(replicas.Select(replica => replica.Id), voters.Select(voter => voter.Id));
         Assert.All(replicas[1..], replica => Assert.Equal(RangeConfiguration.Unknown, replica.Initial));
         for (var node = 0; node < 3; node++)
-            Assert.Equal(voters, MetaRangeFile.Load(new NativeFileSystem(), NodeDirectory(directory, node))!.MetaRange.Replicas);
+            Assert.Equal(
+                voters,
+                MetaRangeFile.Load(new NativeFileSystem(), NodeDirectory(directory, node))!.MetaRange.Replicas
+            );
     }
 
     private static ReplicaManifest.Entry MetaReplica(TestDirectory directory, int node) =>
         ReplicaManifest.Load(new NativeFileSystem(), NodeDirectory(directory, node)).Find(RangeId.Meta)!;
 
-    private static string NodeDirectory(TestDirectory directory, int node) => Path.Combine(directory.Path, $"Silo_{node}");
+    private static string NodeDirectory(TestDirectory directory, int node) =>
+        Path.Combine(directory.Path, $"Silo_{node}");
 }

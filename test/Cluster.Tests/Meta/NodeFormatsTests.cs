@@ -10,10 +10,14 @@ namespace GrainDb.Cluster.Tests.Meta;
 /// <summary>In a rolling upgrade nothing is written that a node of an earlier version would not understand.</summary>
 public sealed class NodeFormatsTests
 {
-    private const string Today = """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1,"state":"Active","http":null,"recordFormat":7}""";
+    private const string Today =
+        """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1"""
+        + ""","state":"Active","http":null,"recordFormat":7}""";
 
     /// <summary>As release 1969709 writes it.</summary>
-    private const string Earlier = """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1,"state":"Active","http":null}""";
+    private const string Earlier =
+        """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1"""
+        + ""","state":"Active","http":null}""";
 
     [Fact]
     public void What_is_new_is_written_once_all_nodes_know_it()
@@ -35,7 +39,13 @@ public sealed class NodeFormatsTests
     public void No_backup_or_restore_begins_beside_an_earlier_node()
     {
         BackupJobs.RequireRoom(View(Today), BackupJobKind.Restore);
-        Assert.Contains("node n2 runs an earlier version", Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier), BackupJobKind.Backup)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "node n2 runs an earlier version",
+            Assert
+                .Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier), BackupJobKind.Backup))
+                .Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -49,19 +59,26 @@ public sealed class NodeFormatsTests
     public void A_node_that_is_lost_during_a_restore_makes_the_balancer_plan_again()
     {
         Assert.Empty(RestoreSteps.PlaceAgain(WithLost(), WithLost(), []));
-        var row = MetaRows.Decode<BalancerRow>(Assert.Single(RestoreSteps.PlaceAgain(WithLost(), WithLost("n2"), [])).Row!);
+        var row = MetaRows.Decode<BalancerRow>(
+            Assert.Single(RestoreSteps.PlaceAgain(WithLost(), WithLost("n2"), [])).Row!
+        );
         Assert.Equal(("", "n2"), (row.Basis, Assert.Single(row.Lost!)));
     }
 
     private static MetaSnapshot WithLost(params string[] lost) =>
-        MetaSnapshot.FromRows([.. RowsOf(Today, Earlier), Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("planned", IsOff: false) { Lost = lost }))]);
+        MetaSnapshot.FromRows([
+            .. RowsOf(Today, Earlier),
+            Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("planned", IsOff: false) { Lost = lost })),
+        ]);
 
     private static MetaSnapshot View(params string[] nodes) => MetaSnapshot.FromRows(RowsOf(nodes));
 
     private static ScanItem[] RowsOf(params string[] nodes) =>
-    [
-        Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, 1, 1))), .. nodes.Select((node, index) => Row(MetaRows.NodeKey($"n{index + 1}"), Encoding.UTF8.GetBytes(node))),
-    ];
+        [
+            Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, 1, 1))),
+            .. nodes.Select((node, index) => Row(MetaRows.NodeKey($"n{index + 1}"), Encoding.UTF8.GetBytes(node))),
+        ];
 
-    private static ScanItem Row(string key, byte[] value) => new(MetaRows.Bytes(key), new Timestamp(1), MetaRows.ContentType, value);
+    private static ScanItem Row(string key, byte[] value) =>
+        new(MetaRows.Bytes(key), new Timestamp(1), MetaRows.ContentType, value);
 }

@@ -20,7 +20,8 @@ public sealed class NodesDownTests : IAsyncLifetime
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions());
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions());
 
     public async ValueTask DisposeAsync()
     {
@@ -53,7 +54,9 @@ public sealed class NodesDownTests : IAsyncLifetime
         await _cluster.Keyspaces(1).DeleteAsync("without", Cancellation);
         Assert.Null(await _cluster.Keyspaces(0).GetAsync("without", Cancellation));
 
-        var refused = await Assert.ThrowsAsync<GrainDbException>(() => CreateAsync("four", KeyspaceFamily.Strong, factor: 4));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            CreateAsync("four", KeyspaceFamily.Strong, factor: 4)
+        );
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
         Assert.Contains(Gone, refused.Message, StringComparison.Ordinal);
 
@@ -68,12 +71,23 @@ public sealed class NodesDownTests : IAsyncLifetime
         Assert.Null((await _cluster.PutAsync(0, "two", "k", "w")).Failure);
     }
 
-    private Task<KeyspaceChange> CreateAsync(string name, KeyspaceFamily family, int factor = 3) => _cluster.Keyspaces(0).CreateAsync(Describe(name, family, factor), Cancellation);
+    private Task<KeyspaceChange> CreateAsync(string name, KeyspaceFamily family, int factor = 3) =>
+        _cluster.Keyspaces(0).CreateAsync(Describe(name, family, factor), Cancellation);
 
     private static KeyspaceDescriptor Describe(string name, KeyspaceFamily family, int factor) =>
-        new() { Name = name, Family = family, Partitioning = KeyspacePartitioning.Hash, Partitions = Partitions, ReplicationFactor = factor };
+        new()
+        {
+            Name = name,
+            Family = family,
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = Partitions,
+            ReplicationFactor = factor,
+        };
 
-    /// <summary>The first step of a creation, at a time when other nodes were up than now: of each range two of three replicas are on nodes that are down.</summary>
+    /// <summary>
+    /// The first step of a creation, at a time when other nodes were up than now: of each range two of three replicas
+    /// are on nodes that are down.
+    /// </summary>
     private async Task BeginOnNodesThatDieAsync(string name)
     {
         var meta = _cluster.Service<MetaRequests>(0);
@@ -83,17 +97,29 @@ public sealed class NodesDownTests : IAsyncLifetime
         {
             var snapshot = await meta.RefreshAsync(Cancellation);
             var ranges = KeyspacePlacement.Place(
-                snapshot, keyspace, snapshot.Rings.Keys.Single(), KeyspacePlacement.Starts(keyspace), new HashSet<string> { "Silo_0", "Silo_1" });
+                snapshot,
+                keyspace,
+                snapshot.Rings.Keys.Single(),
+                KeyspacePlacement.Starts(keyspace),
+                new HashSet<string> { "Silo_0", "Silo_1" }
+            );
             isBegun = await meta.TryChangeAsync(
                 snapshot,
-                snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length },
-                [MetaChange.Put(MetaRows.KeyspaceKey(name), new KeyspaceRow(keyspace, KeyspaceState.Creating)), .. ranges.Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range))],
-                Cancellation);
-        }
-        while (!isBegun);
+                snapshot.Catalog with
+                {
+                    NextRangeId = snapshot.Catalog.NextRangeId + ranges.Length,
+                },
+                [
+                    MetaChange.Put(MetaRows.KeyspaceKey(name), new KeyspaceRow(keyspace, KeyspaceState.Creating)),
+                    .. ranges.Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range)),
+                ],
+                Cancellation
+            );
+        } while (!isBegun);
     }
 
-    private Task<IReadOnlyList<RangeStatus>> RangesAsync(string keyspace, bool unhealthyOnly = false) => _cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly, Cancellation);
+    private Task<IReadOnlyList<RangeStatus>> RangesAsync(string keyspace, bool unhealthyOnly = false) =>
+        _cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly, Cancellation);
 
     private async Task AssertUnderReplicatedAsync(string keyspace)
     {
@@ -106,5 +132,6 @@ public sealed class NodesDownTests : IAsyncLifetime
         });
     }
 
-    private async Task<bool> IsWholeAsync(string keyspace) => (await RangesAsync(keyspace, unhealthyOnly: true)).Count == 0;
+    private async Task<bool> IsWholeAsync(string keyspace) =>
+        (await RangesAsync(keyspace, unhealthyOnly: true)).Count == 0;
 }

@@ -14,7 +14,8 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
 
     private IKeyspaceCatalog Catalog => _cluster.Keyspaces(0);
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(_directory, [1], new StorageOptions());
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(_directory, [1], new StorageOptions());
 
     public async ValueTask DisposeAsync()
     {
@@ -28,7 +29,11 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
         var wanted = new KeyspaceDescriptor { Name = "orders" };
         var first = await CreateAsync(wanted, "a");
         Assert.Equal((true, false, 1), (first.Created, first.IsRepeated, first.Keyspace.ReplicationFactor));
-        await Catalog.UpdateAsync("orders", new KeyspacePatch(TimeSpan.FromHours(7)), TestContext.Current.CancellationToken);
+        await Catalog.UpdateAsync(
+            "orders",
+            new KeyspacePatch(TimeSpan.FromHours(7)),
+            TestContext.Current.CancellationToken
+        );
         AssertRepeated(first, await CreateAsync(wanted, "a"));
         await Catalog.DeleteAsync("orders", TestContext.Current.CancellationToken);
         AssertRepeated(first, await CreateAsync(wanted, "a"));
@@ -39,8 +44,13 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
     public async Task Another_request_with_the_same_key_is_refused()
     {
         await CreateAsync(new KeyspaceDescriptor { Name = "orders" }, "a");
-        var refused = await Assert.ThrowsAsync<GrainDbException>(
-            () => Catalog.CreateAsync(new KeyspaceDescriptor { Name = "other" }, new IdempotencyStamp("a", 2, default), TestContext.Current.CancellationToken));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            Catalog.CreateAsync(
+                new KeyspaceDescriptor { Name = "other" },
+                new IdempotencyStamp("a", 2, default),
+                TestContext.Current.CancellationToken
+            )
+        );
         Assert.Equal(ErrorCode.IdempotencyMismatch, refused.Failure.Code);
         Assert.Null(await Catalog.GetAsync("other", TestContext.Current.CancellationToken));
     }
@@ -53,7 +63,10 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
         await UpdateAsync(3, "c");
         var again = await UpdateAsync(2, "b");
         AssertRepeated(first, again);
-        Assert.Equal(TimeSpan.FromHours(3), (await Catalog.GetAsync("orders", TestContext.Current.CancellationToken))!.Retention);
+        Assert.Equal(
+            TimeSpan.FromHours(3),
+            (await Catalog.GetAsync("orders", TestContext.Current.CancellationToken))!.Retention
+        );
     }
 
     [Fact]
@@ -70,7 +83,12 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
     public async Task Split_keys_that_are_too_large_for_an_answer_come_out_of_the_request()
     {
         byte[][] splitKeys = [.. Enumerable.Range(1, 20).Select(index => (byte[])[(byte)index, .. new byte[4_095]])];
-        var wanted = new KeyspaceDescriptor { Name = "wide", Partitions = splitKeys.Length + 1, SplitKeys = splitKeys };
+        var wanted = new KeyspaceDescriptor
+        {
+            Name = "wide",
+            Partitions = splitKeys.Length + 1,
+            SplitKeys = splitKeys,
+        };
         var first = await CreateAsync(wanted, "a");
         AssertRepeated(first, await CreateAsync(wanted, "a"));
     }
@@ -86,7 +104,12 @@ public sealed class RepeatedChangesTests : IAsyncLifetime
         Catalog.CreateAsync(keyspace, new IdempotencyStamp(key, 1, default), TestContext.Current.CancellationToken);
 
     private Task<KeyspaceChange> UpdateAsync(int hours, string key) =>
-        Catalog.UpdateAsync("orders", new KeyspacePatch(TimeSpan.FromHours(hours)), new IdempotencyStamp(key, 1, default), TestContext.Current.CancellationToken);
+        Catalog.UpdateAsync(
+            "orders",
+            new KeyspacePatch(TimeSpan.FromHours(hours)),
+            new IdempotencyStamp(key, 1, default),
+            TestContext.Current.CancellationToken
+        );
 
     private Task<KeyspaceChange> DeleteAsync(string key) =>
         Catalog.DeleteAsync("orders", new IdempotencyStamp(key, 1, default), TestContext.Current.CancellationToken);

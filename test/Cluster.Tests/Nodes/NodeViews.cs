@@ -8,8 +8,8 @@ namespace GrainDb.Cluster.Tests.Nodes;
 internal static class NodeViews
 {
     /// <summary>
-    /// Lets every running node learn which nodes are live and where the ranges are. A node with an older view may refuse an eventual request as unavailable,
-    /// however much time the request has.
+    /// Lets every running node learn which nodes are live and where the ranges are. A node with an older view may
+    /// refuse an eventual request as unavailable, however much time the request has.
     /// </summary>
     public static async Task RefreshViewsAsync(this GrainDbCluster cluster)
     {

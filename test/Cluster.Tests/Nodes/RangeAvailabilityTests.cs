@@ -10,7 +10,13 @@ public sealed class RangeAvailabilityTests
     public async Task Ranges_without_leader_and_quorum_are_counted_until_the_nodes_are_back()
     {
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: true);
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: true
+        );
         Assert.Null((await cluster.PutAsync(0, "default", "k", "v")).Failure);
         var ranges = cluster.Service<RangeAvailability>(0);
         await cluster.UntilAsync(() => Task.FromResult(ranges is { WithoutLeader: 0, WithoutQuorum: 0 }));

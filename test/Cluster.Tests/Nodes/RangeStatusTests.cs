@@ -9,7 +9,10 @@ namespace GrainDb.Cluster.Tests.Nodes;
 public sealed class RangeStatusTests
 {
     private static readonly RangeId Range = new(5);
-    private static readonly ReplicaDescriptor[] Ids = [.. Enumerable.Range(1, 3).Select(node => new ReplicaDescriptor($"n{node}", new Guid(node, 0, 0, new byte[8])))];
+    private static readonly ReplicaDescriptor[] Ids =
+    [
+        .. Enumerable.Range(1, 3).Select(node => new ReplicaDescriptor($"n{node}", new Guid(node, 0, 0, new byte[8]))),
+    ];
     private static readonly RangeDescriptor Descriptor = new(Range, "wide", [], null, Generation: 3, Ids);
     private static readonly RangeConfiguration Older = new([Ids[0]], []);
     private static readonly RangeConfiguration Newer = new([Ids[1], Ids[2]], Ids);
@@ -20,7 +23,8 @@ public sealed class RangeStatusTests
         var status = Build(
             Report("n1", epoch: 4, lsn: 50, Older),
             Report("n2", epoch: 5, lsn: 42, Newer, leads: true),
-            Report("n3", epoch: 5, lsn: 40, Older));
+            Report("n3", epoch: 5, lsn: 40, Older)
+        );
 
         Assert.Equal(Newer, status.Configuration);
         Assert.Equal("n2", status.Leader);
@@ -33,8 +37,18 @@ public sealed class RangeStatusTests
     [Fact]
     public void Without_a_leader_the_log_that_got_furthest_says_it()
     {
-        Assert.Equal(Newer, Build(Report("n1", epoch: 4, lsn: 50, Older), Report("n2", epoch: 5, lsn: 42, Newer), Report("n3", epoch: 5, lsn: 40, Older)).Configuration);
-        Assert.Equal(Older, Build(Report("n1", epoch: 4, lsn: 50, Older), Report("n2", epoch: 5, lsn: 42, null)).Configuration);
+        Assert.Equal(
+            Newer,
+            Build(
+                Report("n1", epoch: 4, lsn: 50, Older),
+                Report("n2", epoch: 5, lsn: 42, Newer),
+                Report("n3", epoch: 5, lsn: 40, Older)
+            ).Configuration
+        );
+        Assert.Equal(
+            Older,
+            Build(Report("n1", epoch: 4, lsn: 50, Older), Report("n2", epoch: 5, lsn: 42, null)).Configuration
+        );
     }
 
     [Fact]
@@ -43,26 +57,42 @@ public sealed class RangeStatusTests
         var status = Build(Report("n1", epoch: 0, lsn: 0, null, ReplicaState.Idle));
 
         Assert.Null(status.Configuration);
-        Assert.Equal([ReplicaState.Idle, ReplicaState.Unreachable, ReplicaState.Unreachable], status.Replicas.Select(replica => replica.State));
+        Assert.Equal(
+            [ReplicaState.Idle, ReplicaState.Unreachable, ReplicaState.Unreachable],
+            status.Replicas.Select(replica => replica.State)
+        );
     }
 
-    private static Said Report(string node, ulong epoch, ulong lsn, RangeConfiguration? configuration, ReplicaState state = ReplicaState.Member, bool leads = false) => new(node, new ReplicaReport
-    {
-        Range = Range,
-        Replica = Array.Find(Ids, replica => replica.Node == node)!.Id,
-        State = state,
-        Role = leads ? ReplicaRole.Leader : ReplicaRole.Follower,
-        Applied = new Lsn(lsn - (leads ? 1UL : 0)),
-        Epoch = new Epoch(epoch),
-        Lsn = new Lsn(lsn),
-        Configuration = configuration,
-    });
+    private static Said Report(
+        string node,
+        ulong epoch,
+        ulong lsn,
+        RangeConfiguration? configuration,
+        ReplicaState state = ReplicaState.Member,
+        bool leads = false
+    ) =>
+        new(
+            node,
+            new ReplicaReport
+            {
+                Range = Range,
+                Replica = Array.Find(Ids, replica => replica.Node == node)!.Id,
+                State = state,
+                Role = leads ? ReplicaRole.Leader : ReplicaRole.Follower,
+                Applied = new Lsn(lsn - (leads ? 1UL : 0)),
+                Epoch = new Epoch(epoch),
+                Lsn = new Lsn(lsn),
+                Configuration = configuration,
+            }
+        );
 
     /// <summary>Nodes that say nothing are silent.</summary>
-    private static RangeStatus Build(params Said[] said) => RangeStatusBuilder.Build(
-        Descriptor,
-        KeyspaceFamily.Strong,
-        said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report])));
+    private static RangeStatus Build(params Said[] said) =>
+        RangeStatusBuilder.Build(
+            Descriptor,
+            KeyspaceFamily.Strong,
+            said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report]))
+        );
 
     private sealed record Said(string Node, ReplicaReport Report);
 }

@@ -15,14 +15,23 @@ internal sealed class FailingRefunds(ISagaService payment, FailingRefunds.Bank b
 
     public IReadOnlyDictionary<string, string?> Actions => payment.Actions;
 
-    public Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken) => call.IsUndo && bank.IsClosed
-        ? Task.FromResult(new SagaCallResult(SagaCallStatus.Transient, default, "the bank is closed"))
-        : payment.CallAsync(call, cancellationToken);
+    public Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken) =>
+        call.IsUndo && bank.IsClosed
+            ? Task.FromResult(new SagaCallResult(SagaCallStatus.Transient, default, "the bank is closed"))
+            : payment.CallAsync(call, cancellationToken);
 
-    public Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken) =>
-        payment.SettleAsync(call, isDone, output, cancellationToken);
+    public Task<string?> SettleAsync(
+        SagaCall call,
+        bool isDone,
+        JsonElement output,
+        CancellationToken cancellationToken
+    ) => payment.SettleAsync(call, isDone, output, cancellationToken);
 
-    public Task<Failure?> ForgetAsync(IReadOnlyList<(string Saga, string Step)> steps, Timestamp cutoff, CancellationToken cancellationToken) => payment.ForgetAsync(steps, cutoff, cancellationToken);
+    public Task<Failure?> ForgetAsync(
+        IReadOnlyList<(string Saga, string Step)> steps,
+        Timestamp cutoff,
+        CancellationToken cancellationToken
+    ) => payment.ForgetAsync(steps, cutoff, cancellationToken);
 
     /// <summary>The bank, which all nodes share.</summary>
     internal sealed class Bank

@@ -11,10 +11,16 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Orders;
 
-/// <summary>Services outside the database, behind HTTP that does what a test says; the records of calls are on three nodes.</summary>
+/// <summary>
+/// Services outside the database, behind HTTP that does what a test says; the records of calls are on three nodes.
+/// </summary>
 public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<OrderCluster>
 {
-    private static readonly HttpServiceOptions Options = new("warehouse", new Uri("http://127.0.0.1:9/calls"), new Dictionary<string, string?> { ["pick"] = "return" });
+    private static readonly HttpServiceOptions Options = new(
+        "warehouse",
+        new Uri("http://127.0.0.1:9/calls"),
+        new Dictionary<string, string?> { ["pick"] = "return" }
+    );
 
     [Theory]
     [InlineData(200, """{"parcel":7}""", SagaCallStatus.Completed, "")]
@@ -27,15 +33,26 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     [InlineData(404, "<html>", SagaCallStatus.Bug, "answered 404")]
     [InlineData(422, """{"reason":"too heavy"}""", SagaCallStatus.Rejected, "422: too heavy")]
     [InlineData(408, "", SagaCallStatus.Unknown, "answered 408")]
-    [InlineData(409, """{"title":"A request is outstanding for this Idempotency-Key"}""", SagaCallStatus.Unknown, "409: A request is outstanding")]
+    [InlineData(
+        409,
+        """{"title":"A request is outstanding for this Idempotency-Key"}""",
+        SagaCallStatus.Unknown,
+        "409: A request is outstanding"
+    )]
     [InlineData(500, "", SagaCallStatus.Unknown, "answered 500")]
     [InlineData(504, "", SagaCallStatus.Unknown, "answered 504")]
     [InlineData(429, "", SagaCallStatus.Transient, "answered 429")]
     [InlineData(503, "", SagaCallStatus.Transient, "answered 503")]
-    public async Task An_answer_says_what_became_of_a_call(int status, string body, SagaCallStatus expected, string reason)
+    public async Task An_answer_says_what_became_of_a_call(
+        int status,
+        string body,
+        SagaCallStatus expected,
+        string reason
+    )
     {
         using var http = new Outside((_, _) => Task.FromResult(Answer(status, body)));
-        var result = await Service(http).CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
+        var result = await Service(http)
+            .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
         Assert.Equal(expected, result.Status);
         Assert.Contains(reason, result.Reason, StringComparison.Ordinal);
         Assert.Equal(expected == SagaCallStatus.Transient ? 3 : 1, http.Requests.Count);
@@ -48,16 +65,40 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         using var http = new Outside((_, _) => Task.FromResult(Answer(200, """{"parcel":7}""")));
         var (first, other) = (Service(http), Service(http, node: 1));
 
-        Assert.Equal(7, (await first.CallAsync(Call(saga), TestContext.Current.CancellationToken)).Output.GetProperty("parcel").GetInt32());
+        Assert.Equal(
+            7,
+            (await first.CallAsync(Call(saga), TestContext.Current.CancellationToken))
+                .Output.GetProperty("parcel")
+                .GetInt32()
+        );
         await other.CallAsync(Call(saga) with { Attempt = 2 }, TestContext.Current.CancellationToken);
-        await other.CallAsync(Call(saga) with { IsUndo = true, Action = "return" }, TestContext.Current.CancellationToken);
+        await other.CallAsync(
+            Call(saga) with
+            {
+                IsUndo = true,
+                Action = "return",
+            },
+            TestContext.Current.CancellationToken
+        );
 
-        Assert.Equal([$"{saga}/step/do", $"{saga}/step/do", $"{saga}/step/undo"], http.Requests.Select(request => request.Key));
-        Assert.Equal($$$"""{"saga":"{{{saga}}}","step":"step","action":"pick","input":{"piece":1}}""", http.Requests[0].Body);
-        Assert.Equal($$$"""{"saga":"{{{saga}}}","step":"step","action":"return","input":{"piece":1}}""", http.Requests[2].Body);
+        Assert.Equal(
+            [$"{saga}/step/do", $"{saga}/step/do", $"{saga}/step/undo"],
+            http.Requests.Select(request => request.Key)
+        );
+        Assert.Equal(
+            $$$"""{"saga":"{{{saga}}}","step":"step","action":"pick","input":{"piece":1}}""",
+            http.Requests[0].Body
+        );
+        Assert.Equal(
+            $$$"""{"saga":"{{{saga}}}","step":"step","action":"return","input":{"piece":1}}""",
+            http.Requests[2].Body
+        );
     }
 
-    /// <summary>Whether its setting changes, or another node has another one: a service that takes the two forms for two keys would have the effect twice.</summary>
+    /// <summary>
+    /// Whether its setting changes, or another node has another one: a service that takes the two forms for two keys
+    /// would have the effect twice.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -66,23 +107,64 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         var saga = cluster.NewName("saga");
         var startedAt = DateTimeOffset.UtcNow;
         var definition = new SagaDefinition(
-            "made", 1, [new SagaStep("step", "warehouse", "pick", "return", SagaStepKind.Compensatable, null, TimeSpan.FromSeconds(1), SagaRetry.Default, null, default)], null);
-        SagaEvent[] rows = [new SagaEvent.Started(startedAt, saga, "made", 1, JsonSerializer.SerializeToElement(1)),
+            "made",
+            1,
+            [
+                new SagaStep(
+                    "step",
+                    "warehouse",
+                    "pick",
+                    "return",
+                    SagaStepKind.Compensatable,
+                    null,
+                    TimeSpan.FromSeconds(1),
+                    SagaRetry.Default,
+                    null,
+                    default
+                ),
+            ],
+            null
+        );
+        SagaEvent[] rows =
+        [
+            new SagaEvent.Started(startedAt, saga, "made", 1, JsonSerializer.SerializeToElement(1)),
             new SagaEvent.StepScheduled(startedAt, "step", JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.Ended(startedAt, SagaStatus.Completed)]; // so that nobody carries it on
+            new SagaEvent.Ended(startedAt, SagaStatus.Completed),
+        ]; // so that nobody carries it on
         using var http = new Outside((_, _) => Task.FromResult(Answer(500, "")));
         var services = new SagaServiceRegistry([Service(http, isQuoted: isQuoted)]);
-        var log = new SagaLog(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Service<IKeyValueStore>(0), cluster.Nodes.Service<SagaDefinitions>(0), services, cluster.Nodes.Service<SagaHomes>(0));
-        var append = new SagaEffect.Append(0, [.. rows.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row))], SagaState.Of(definition, rows), null) { Scheduled = ["step"] };
-        Assert.Equal(SagaAppendOutcome.Appended, (await log.AppendAsync(append, GrainDbCluster.Timeout, Timestamp.Zero)).Outcome);
+        var log = new SagaLog(
+            cluster.Nodes.Service<SagaRows>(0),
+            cluster.Nodes.Service<IKeyValueStore>(0),
+            cluster.Nodes.Service<SagaDefinitions>(0),
+            services,
+            cluster.Nodes.Service<SagaHomes>(0)
+        );
+        var append = new SagaEffect.Append(
+            0,
+            [.. rows.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row))],
+            SagaState.Of(definition, rows),
+            null
+        )
+        {
+            Scheduled = ["step"],
+        };
+        Assert.Equal(
+            SagaAppendOutcome.Appended,
+            (await log.AppendAsync(append, GrainDbCluster.Timeout, Timestamp.Zero)).Outcome
+        );
 
         var call = Call(saga) with { StartedAt = startedAt };
         await Service(http, isQuoted: isQuoted).CallAsync(call, TestContext.Current.CancellationToken);
         await Service(http, node: 1, isQuoted: !isQuoted).CallAsync(call, TestContext.Current.CancellationToken);
-        await Service(http, node: 2, isQuoted: !isQuoted).CallAsync(call with { IsUndo = true, Action = "return" }, TestContext.Current.CancellationToken);
+        await Service(http, node: 2, isQuoted: !isQuoted)
+            .CallAsync(call with { IsUndo = true, Action = "return" }, TestContext.Current.CancellationToken);
 
         var quote = isQuoted ? "\"" : "";
-        Assert.Equal([$"{quote}{saga}/step/do{quote}", $"{quote}{saga}/step/do{quote}", $"{quote}{saga}/step/undo{quote}"], http.Requests.Select(request => request.Key));
+        Assert.Equal(
+            [$"{quote}{saga}/step/do{quote}", $"{quote}{saga}/step/do{quote}", $"{quote}{saga}/step/undo{quote}"],
+            http.Requests.Select(request => request.Key)
+        );
     }
 
     [Fact]
@@ -90,7 +172,20 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     {
         var saga = cluster.NewName("saga");
         using var http = new Outside((_, _) => Task.FromResult(Answer(503, "")));
-        Assert.Equal(SagaCallStatus.Transient, (await Service(http).CallAsync(Call(saga) with { IsUndo = true, Action = "return" }, TestContext.Current.CancellationToken)).Status);
+        Assert.Equal(
+            SagaCallStatus.Transient,
+            (
+                await Service(http)
+                    .CallAsync(
+                        Call(saga) with
+                        {
+                            IsUndo = true,
+                            Action = "return",
+                        },
+                        TestContext.Current.CancellationToken
+                    )
+            ).Status
+        );
         var sent = http.Requests.Count;
 
         var late = await Service(http, node: 2).CallAsync(Call(saga), TestContext.Current.CancellationToken);
@@ -106,9 +201,20 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         var saga = cluster.NewName("saga");
         using var http = new Outside((_, _) => Task.FromResult(Answer(500, "")));
         var call = isDone ? Call(saga) : Call(saga) with { IsUndo = true, Action = "return" };
-        Assert.Equal(SagaCallStatus.Unknown, (await Service(http).CallAsync(call, TestContext.Current.CancellationToken)).Status);
+        Assert.Equal(
+            SagaCallStatus.Unknown,
+            (await Service(http).CallAsync(call, TestContext.Current.CancellationToken)).Status
+        );
 
-        Assert.Null(await Service(http).SettleAsync(call, isDone, JsonSerializer.SerializeToElement(new { parcel = 8 }), TestContext.Current.CancellationToken));
+        Assert.Null(
+            await Service(http)
+                .SettleAsync(
+                    call,
+                    isDone,
+                    JsonSerializer.SerializeToElement(new { parcel = 8 }),
+                    TestContext.Current.CancellationToken
+                )
+        );
         var sent = http.Requests.Count;
         var late = await Service(http, node: 1).CallAsync(call, TestContext.Current.CancellationToken);
 
@@ -122,11 +228,13 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     {
         var saga = cluster.NewName("saga");
         HttpSagaService other = null!;
-        using var http = new Outside(async (_, cancellationToken) =>
-        {
-            Assert.Null(await other.SettleAsync(Call(saga), isDone: false, default, cancellationToken));
-            return Answer(503, "");
-        });
+        using var http = new Outside(
+            async (_, cancellationToken) =>
+            {
+                Assert.Null(await other.SettleAsync(Call(saga), isDone: false, default, cancellationToken));
+                return Answer(503, "");
+            }
+        );
         other = Service(http, node: 1);
 
         var result = await Service(http).CallAsync(Call(saga), TestContext.Current.CancellationToken);
@@ -139,13 +247,23 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     {
         var time = new FakeTimeProvider();
         var call = Call(cluster.NewName("saga"));
-        using var http = new Outside(async (_, cancellationToken) =>
-        {
-            time.Advance(call.Timeout); // the time ends while the service has the request, not while the records are read
-            await Task.Delay(Hanging.Limit, cancellationToken);
-            return Answer(200, "");
-        });
-        var service = new HttpSagaService(Options, new HashSet<string> { SagaHttpOptions.TargetOf(Options.Url) }, http.Invoker, Records(0), Forms(0), time);
+        using var http = new Outside(
+            async (_, cancellationToken) =>
+            {
+                // The time ends while the service has the request, not while the records are read.
+                time.Advance(call.Timeout);
+                await Task.Delay(Hanging.Limit, cancellationToken);
+                return Answer(200, "");
+            }
+        );
+        var service = new HttpSagaService(
+            Options,
+            new HashSet<string> { SagaHttpOptions.TargetOf(Options.Url) },
+            http.Invoker,
+            Records(0),
+            Forms(0),
+            time
+        );
         var result = await service.CallAsync(call, TestContext.Current.CancellationToken);
         Assert.Equal((SagaCallStatus.Unknown, 1), (result.Status, http.Requests.Count));
     }
@@ -153,8 +271,11 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     [Fact]
     public async Task An_answer_without_end_is_cut_off()
     {
-        using var http = new Outside((_, _) => Task.FromResult(Answer(200, new string(' ', SagaLimits.MaxDocumentBytes + 1))));
-        var result = await Service(http).CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
+        using var http = new Outside(
+            (_, _) => Task.FromResult(Answer(200, new string(' ', SagaLimits.MaxDocumentBytes + 1)))
+        );
+        var result = await Service(http)
+            .CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken);
         Assert.Equal(SagaCallStatus.Bug, result.Status);
         Assert.Contains("more than 65536 bytes", result.Reason, StringComparison.Ordinal);
     }
@@ -163,8 +284,18 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     public async Task A_target_that_nobody_allowed_is_not_called()
     {
         using var http = new Outside((_, _) => Task.FromResult(Answer(200, "")));
-        var service = new HttpSagaService(Options, new HashSet<string> { "https://127.0.0.1:9" }, http.Invoker, Records(0), Forms(0), TimeProvider.System);
-        Assert.Equal(SagaCallStatus.Bug, (await service.CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken)).Status);
+        var service = new HttpSagaService(
+            Options,
+            new HashSet<string> { "https://127.0.0.1:9" },
+            http.Invoker,
+            Records(0),
+            Forms(0),
+            TimeProvider.System
+        );
+        Assert.Equal(
+            SagaCallStatus.Bug,
+            (await service.CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken)).Status
+        );
         Assert.Empty(http.Requests);
     }
 
@@ -176,8 +307,18 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         var port = TestPorts.Take();
         var url = new Uri($"http://127.0.0.1:{port}/calls/");
         var options = Options with { Url = url };
-        var service = new HttpSagaService(options, new HashSet<string> { SagaHttpOptions.TargetOf(url) }, caller.Invoker, Records(0), Forms(0), TimeProvider.System);
-        Assert.Equal(SagaCallStatus.Transient, (await service.CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken)).Status);
+        var service = new HttpSagaService(
+            options,
+            new HashSet<string> { SagaHttpOptions.TargetOf(url) },
+            caller.Invoker,
+            Records(0),
+            Forms(0),
+            TimeProvider.System
+        );
+        Assert.Equal(
+            SagaCallStatus.Transient,
+            (await service.CallAsync(Call(cluster.NewName("saga")), TestContext.Current.CancellationToken)).Status
+        );
 
         listener.Prefixes.Add(url.ToString());
         listener.Start();
@@ -194,13 +335,26 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     private static SagaCall Call(string saga) => OrderCluster.Call("pick", saga, isUndo: false, new { piece = 1 });
 
     private HttpSagaService Service(Outside http, int node = 0, bool isQuoted = false) =>
-        new(Options with { QuotedKeys = isQuoted }, new HashSet<string> { "http://127.0.0.1:9" }, http.Invoker, Records(node), Forms(node), TimeProvider.System);
+        new(
+            Options with
+            {
+                QuotedKeys = isQuoted,
+            },
+            new HashSet<string> { "http://127.0.0.1:9" },
+            http.Invoker,
+            Records(node),
+            Forms(node),
+            TimeProvider.System
+        );
 
-    private HttpKeyForms Forms(int node) => new(cluster.Nodes.Service<IKeyValueStore>(node), cluster.Nodes.Service<SagaHomes>(node));
+    private HttpKeyForms Forms(int node) =>
+        new(cluster.Nodes.Service<IKeyValueStore>(node), cluster.Nodes.Service<SagaHomes>(node));
 
-    private HttpCallRecords Records(int node) => new(cluster.Nodes.Service<Participant>(node), cluster.Nodes.Service<SagaHomes>(node));
+    private HttpCallRecords Records(int node) =>
+        new(cluster.Nodes.Service<Participant>(node), cluster.Nodes.Service<SagaHomes>(node));
 
-    private static HttpResponseMessage Answer(int status, string body) => new((HttpStatusCode)status) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
+    private static HttpResponseMessage Answer(int status, string body) =>
+        new((HttpStatusCode)status) { Content = new StringContent(body, Encoding.UTF8, "application/json") };
 
     /// <summary>The world outside.</summary>
     private sealed class Outside : HttpMessageHandler
@@ -217,10 +371,18 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
 
         public List<(string Key, string Body)> Requests { get; } = [];
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             Assert.NotNull(request.Content!.Headers.ContentLength); // not every service reads a body in chunks
-            Requests.Add((request.Headers.GetValues("Idempotency-Key").Single(), await request.Content.ReadAsStringAsync(cancellationToken)));
+            Requests.Add(
+                (
+                    request.Headers.GetValues("Idempotency-Key").Single(),
+                    await request.Content.ReadAsStringAsync(cancellationToken)
+                )
+            );
             return await _answer(request, cancellationToken);
         }
     }

@@ -29,13 +29,24 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
         Assert.Equal("completed", saga.Summary.Status);
         Assert.Equal("19.80", Output(saga, ProcessOrder.ReserveInventory).GetProperty("amount").GetString());
-        Assert.Equal((98L, "0.20", "created"), (await cluster.StockAsync(sku, 1), await cluster.BalanceAsync(account, 2), await cluster.ShipmentAsync(order, 1)));
+        Assert.Equal(
+            (98L, "0.20", "created"),
+            (
+                await cluster.StockAsync(sku, 1),
+                await cluster.BalanceAsync(account, 2),
+                await cluster.ShipmentAsync(order, 1)
+            )
+        );
     }
 
     [Theory]
     [InlineData(101, "100000", "stock")]
     [InlineData(3, "29.69", "account")]
-    public async Task An_order_that_cannot_is_compensated_and_leaves_everything_as_it_was(int quantity, string balance, string why)
+    public async Task An_order_that_cannot_is_compensated_and_leaves_everything_as_it_was(
+        int quantity,
+        string balance,
+        string why
+    )
     {
         var (order, sku, account) = await PrepareAsync(balance);
 
@@ -44,7 +55,10 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
         Assert.Equal("compensated", saga.Summary.Status);
         Assert.Contains(why, saga.Summary.Reason, StringComparison.Ordinal);
         Assert.True(Money.TryParse(balance, out var money));
-        Assert.Equal((100L, money.ToString(), null), (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order)));
+        Assert.Equal(
+            (100L, money.ToString(), null),
+            (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order))
+        );
     }
 
     [Fact]
@@ -57,7 +71,10 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
         Assert.Equal("compensated", saga.Summary.Status);
         Assert.Contains("carrier", saga.Summary.Reason, StringComparison.Ordinal);
-        Assert.Equal((20_000L, "1000000.00", null), (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order)));
+        Assert.Equal(
+            (20_000L, "1000000.00", null),
+            (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order))
+        );
     }
 
     /// <summary>The definition that a newcomer writes: no step says what its service is given.</summary>
@@ -74,7 +91,10 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
         await StartAsync(0, "plain", order, sku, 2, account);
         Assert.Equal("completed", (await EndAsync(order)).Summary.Status);
-        Assert.Equal((98L, "10.20", "created"), (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order)));
+        Assert.Equal(
+            (98L, "10.20", "created"),
+            (await cluster.StockAsync(sku), await cluster.BalanceAsync(account), await cluster.ShipmentAsync(order))
+        );
 
         var refused = cluster.NewName("order");
         await StartAsync(1, "plain", refused, sku, 2, account);
@@ -86,11 +106,24 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
     [Fact]
     public async Task A_saga_that_is_started_with_what_its_service_takes_gives_it_that()
     {
-        await DefineAsync("charge_only", """{"steps":[{"name":"charge","service":"payment","action":"charge","compensation":"refund"}]}""");
+        await DefineAsync(
+            "charge_only",
+            """{"steps":[{"name":"charge","service":"payment","action":"charge","compensation":"refund"}]}"""
+        );
         var (saga, _, account) = await PrepareAsync("30.00");
 
-        var answer = await cluster.Sagas(0).StartAsync(
-            new SagaStart(saga, "charge_only", null, JsonSerializer.SerializeToUtf8Bytes(new { account, amount = "12.00" })), GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var answer = await cluster
+            .Sagas(0)
+            .StartAsync(
+                new SagaStart(
+                    saga,
+                    "charge_only",
+                    null,
+                    JsonSerializer.SerializeToUtf8Bytes(new { account, amount = "12.00" })
+                ),
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
 
         Assert.Null(answer.Failure);
         Assert.Equal("completed", (await EndAsync(saga)).Summary.Status);
@@ -102,7 +135,9 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
     {
         var (order, sku, account) = await PrepareAsync("100.00");
 
-        await Task.WhenAll(Enumerable.Range(0, 9).Select(place => StartAsync(place % 3, "process_order", order, sku, 1, account)));
+        await Task.WhenAll(
+            Enumerable.Range(0, 9).Select(place => StartAsync(place % 3, "process_order", order, sku, 1, account))
+        );
         Assert.Equal("completed", (await EndAsync(order)).Summary.Status);
 
         Assert.Equal((99L, "90.10"), (await cluster.StockAsync(sku), await cluster.BalanceAsync(account)));
@@ -112,8 +147,18 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
     public async Task A_refund_that_keeps_failing_is_stuck_and_listed_and_ends_when_an_operator_retries_it()
     {
         var (order, sku, account) = await StuckAsync();
-        var page = await cluster.Sagas(1).ListAsync(new SagaQuery { Statuses = ["stuckBackward"], Limit = 1000 }, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
-        Assert.Contains(page.Items, saga => saga.Id == order && saga.Step == ProcessOrder.ChargePayment && saga.Reason!.Contains("the bank is closed", StringComparison.Ordinal));
+        var page = await cluster
+            .Sagas(1)
+            .ListAsync(
+                new SagaQuery { Statuses = ["stuckBackward"], Limit = 1000 },
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
+        Assert.Contains(page.Items, saga =>
+            saga.Id == order
+            && saga.Step == ProcessOrder.ChargePayment
+            && saga.Reason!.Contains("the bank is closed", StringComparison.Ordinal)
+        );
 
         cluster.Bank.IsClosed = false;
         await ActAsync(order, SagaCommandKind.Retry);
@@ -136,8 +181,18 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
         var input = JsonSerializer.SerializeToElement(new { account, amount = "10001.00" }, SagaJson.Options);
         foreach (var isUndo in new[] { true, false, true })
         {
-            var call = OrderCluster.Call(isUndo ? "refund" : "charge", order, isUndo, input) with { Step = ProcessOrder.ChargePayment };
-            Assert.Equal(SagaCallStatus.Completed, (await cluster.Service(0, FailingRefunds.ServiceName).CallAsync(call, TestContext.Current.CancellationToken)).Status);
+            var call = OrderCluster.Call(isUndo ? "refund" : "charge", order, isUndo, input) with
+            {
+                Step = ProcessOrder.ChargePayment,
+            };
+            Assert.Equal(
+                SagaCallStatus.Completed,
+                (
+                    await cluster
+                        .Service(0, FailingRefunds.ServiceName)
+                        .CallAsync(call, TestContext.Current.CancellationToken)
+                ).Status
+            );
             Assert.Equal(charged, await cluster.BalanceAsync(account));
         }
     }
@@ -158,8 +213,13 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
         await DefineAsync("order_at_a_bank", BankDefinition);
         cluster.Bank.IsClosed = true;
         await StartAsync(0, "order_at_a_bank", order, sku, OrderLimits.MaxPiecesPerShipment + 1, account);
-        await cluster.Nodes.UntilAsync(async () => (await FindAsync(order, TimeSpan.Zero)).Summary.Status == "stuckBackward");
-        Assert.Equal((20_000L - OrderLimits.MaxPiecesPerShipment - 1, "89999.00"), (await cluster.StockAsync(sku), await cluster.BalanceAsync(account)));
+        await cluster.Nodes.UntilAsync(async () =>
+            (await FindAsync(order, TimeSpan.Zero)).Summary.Status == "stuckBackward"
+        );
+        Assert.Equal(
+            (20_000L - OrderLimits.MaxPiecesPerShipment - 1, "89999.00"),
+            (await cluster.StockAsync(sku), await cluster.BalanceAsync(account))
+        );
         return (order, sku, account);
     }
 
@@ -171,18 +231,51 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
     private async Task StartAsync(int node, string definition, string order, string sku, long quantity, string account)
     {
-        var input = JsonSerializer.SerializeToUtf8Bytes(new { customer = "Ada", lines = new[] { new { sku, quantity } }, payment = new { account } });
-        var answer = await cluster.Sagas(node).StartAsync(new SagaStart(order, definition, null, input), GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var input = JsonSerializer.SerializeToUtf8Bytes(
+            new
+            {
+                customer = "Ada",
+                lines = new[] { new { sku, quantity } },
+                payment = new { account },
+            }
+        );
+        var answer = await cluster
+            .Sagas(node)
+            .StartAsync(
+                new SagaStart(order, definition, null, input),
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
         Assert.Null(answer.Failure);
     }
 
-    private async Task DefineAsync(string name, string definition) => Assert.Null(
-        (await cluster.Sagas(0).PutDefinitionAsync(name, 1, Encoding.UTF8.GetBytes(definition), null, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)).Failure);
+    private async Task DefineAsync(string name, string definition) =>
+        Assert.Null(
+            (
+                await cluster
+                    .Sagas(0)
+                    .PutDefinitionAsync(
+                        name,
+                        1,
+                        Encoding.UTF8.GetBytes(definition),
+                        null,
+                        GrainDbCluster.Timeout,
+                        TestContext.Current.CancellationToken
+                    )
+            ).Failure
+        );
 
     private async Task ActAsync(string order, SagaCommandKind kind)
     {
-        var answer = await cluster.Sagas(2).ActAsync(
-            order, new SagaCommand(kind, ProcessOrder.ChargePayment, "tester", "the customer called", default), null, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var answer = await cluster
+            .Sagas(2)
+            .ActAsync(
+                order,
+                new SagaCommand(kind, ProcessOrder.ChargePayment, "tester", "the customer called", default),
+                null,
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
         Assert.Null(answer.Failure);
     }
 
@@ -195,10 +288,13 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 
     private async Task<SagaView> FindAsync(string order, TimeSpan wait)
     {
-        var answer = await cluster.Sagas(1).FindAsync(order, wait, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var answer = await cluster
+            .Sagas(1)
+            .FindAsync(order, wait, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
         Assert.Null(answer.Failure);
         return answer.Saga!;
     }
 
-    private static JsonElement Output(SagaView saga, string step) => JsonSerializer.Deserialize<JsonElement>(saga.Steps.Single(each => each.Name == step).Output.Span);
+    private static JsonElement Output(SagaView saga, string step) =>
+        JsonSerializer.Deserialize<JsonElement>(saga.Steps.Single(each => each.Name == step).Output.Span);
 }

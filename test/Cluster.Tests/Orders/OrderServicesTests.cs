@@ -57,21 +57,45 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
         var (account, first, second) = (cluster.NewName("account"), cluster.NewName("saga"), cluster.NewName("saga"));
         await cluster.SetBalanceAsync(account, "10.00");
 
-        Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(0, first, isUndo: false, account, "6.50")).Status);
-        Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(1, first, isUndo: false, account, "6.50")).Status);
-        Assert.Equal(SagaCallStatus.Rejected, (await cluster.ChargeAsync(2, second, isUndo: false, account, "3.51")).Status);
+        Assert.Equal(
+            SagaCallStatus.Completed,
+            (await cluster.ChargeAsync(0, first, isUndo: false, account, "6.50")).Status
+        );
+        Assert.Equal(
+            SagaCallStatus.Completed,
+            (await cluster.ChargeAsync(1, first, isUndo: false, account, "6.50")).Status
+        );
+        Assert.Equal(
+            SagaCallStatus.Rejected,
+            (await cluster.ChargeAsync(2, second, isUndo: false, account, "3.51")).Status
+        );
         Assert.Equal("3.50", await cluster.BalanceAsync(account));
 
-        Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(1, first, isUndo: true, account, "6.50")).Status);
-        Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(2, first, isUndo: true, account, "6.50")).Status);
+        Assert.Equal(
+            SagaCallStatus.Completed,
+            (await cluster.ChargeAsync(1, first, isUndo: true, account, "6.50")).Status
+        );
+        Assert.Equal(
+            SagaCallStatus.Completed,
+            (await cluster.ChargeAsync(2, first, isUndo: true, account, "6.50")).Status
+        );
         Assert.Equal("10.00", await cluster.BalanceAsync(account));
     }
 
     [Theory]
     [InlineData("nobody", "1.00", "there is no account 'nobody'")]
     [InlineData("no/body", "1.00", "'no/body' is not an account name; use 1 to 128 of A-Z a-z 0-9 . _ -")]
-    [InlineData("nobody", "1.001", "the amount '1.001' is not a decimal number with at most two decimal places, like 9.90, from 0 to 10000000000000")]
-    public async Task A_charge_that_cannot_be_made_is_refused_with_its_reason(string account, string amount, string reason)
+    [InlineData(
+        "nobody",
+        "1.001",
+        "the amount '1.001' is not a decimal number with at most two decimal places, like 9.90, "
+            + "from 0 to 10000000000000"
+    )]
+    public async Task A_charge_that_cannot_be_made_is_refused_with_its_reason(
+        string account,
+        string amount,
+        string reason
+    )
     {
         var result = await cluster.ChargeAsync(0, cluster.NewName("saga"), isUndo: false, account, amount);
         Assert.Equal((SagaCallStatus.Rejected, reason), (result.Status, result.Reason));
@@ -87,8 +111,22 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
         Assert.Equal("created", await cluster.ShipmentAsync(order, 1));
         Assert.Equal(SagaCallStatus.Completed, (await cluster.ShipAsync(0, saga, isUndo: true, order, 10)).Status);
         Assert.Equal("cancelled", await cluster.ShipmentAsync(order, 2));
-        Assert.Equal(SagaCallStatus.Rejected, (await cluster.ShipAsync(0, cluster.NewName("saga"), isUndo: false, cluster.NewName("order"), OrderLimits.MaxPiecesPerShipment + 1)).Status);
-        Assert.Equal(SagaCallStatus.Rejected, (await cluster.ShipAsync(0, cluster.NewName("saga"), isUndo: false, order, 1)).Status);
+        Assert.Equal(
+            SagaCallStatus.Rejected,
+            (
+                await cluster.ShipAsync(
+                    0,
+                    cluster.NewName("saga"),
+                    isUndo: false,
+                    cluster.NewName("order"),
+                    OrderLimits.MaxPiecesPerShipment + 1
+                )
+            ).Status
+        );
+        Assert.Equal(
+            SagaCallStatus.Rejected,
+            (await cluster.ShipAsync(0, cluster.NewName("saga"), isUndo: false, order, 1)).Status
+        );
     }
 
     [Fact]
@@ -96,11 +134,39 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     {
         var (account, saga) = (cluster.NewName("account"), cluster.NewName("saga"));
         await cluster.SetBalanceAsync(account, "10.00");
-        var refused = await cluster.CallAsync(0, PaymentService.ServiceName, PaymentService.Charge, saga, isUndo: false, new { account, sum = 1 });
-        Assert.Equal((SagaCallStatus.Bug, "the input is wrong at $.sum: the member 'sum' is not known; known members are account, amount."), (refused.Status, refused.Reason));
-        Assert.Equal(SagaCallStatus.Bug, (await cluster.CallAsync(0, PaymentService.ServiceName, PaymentService.Charge, saga, isUndo: false, new[] { account })).Status);
+        var refused = await cluster.CallAsync(
+            0,
+            PaymentService.ServiceName,
+            PaymentService.Charge,
+            saga,
+            isUndo: false,
+            new { account, sum = 1 }
+        );
+        Assert.Equal(
+            (
+                SagaCallStatus.Bug,
+                "the input is wrong at $.sum: the member 'sum' is not known; known members are account, amount."
+            ),
+            (refused.Status, refused.Reason)
+        );
+        Assert.Equal(
+            SagaCallStatus.Bug,
+            (
+                await cluster.CallAsync(
+                    0,
+                    PaymentService.ServiceName,
+                    PaymentService.Charge,
+                    saga,
+                    isUndo: false,
+                    new[] { account }
+                )
+            ).Status
+        );
 
-        Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(0, saga, isUndo: false, account, "1.00")).Status);
+        Assert.Equal(
+            SagaCallStatus.Completed,
+            (await cluster.ChargeAsync(0, saga, isUndo: false, account, "1.00")).Status
+        );
         Assert.Equal(SagaCallStatus.Bug, (await cluster.ChargeAsync(0, saga, isUndo: false, account, "2.00")).Status);
         Assert.Equal(SagaCallStatus.Bug, (await cluster.ChargeAsync(0, saga, isUndo: true, account, "2.00")).Status);
         Assert.Equal("9.00", await cluster.BalanceAsync(account));
@@ -115,22 +181,37 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
         await cluster.SetStockAsync(apple, (Clients * each) - 100);
         await cluster.SetBalanceAsync(account, $"{(Clients * each) - 200}");
 
-        var results = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
-        {
-            var completed = (Reserved: 0, Charged: 0);
-            for (var i = 0; i < each; i++)
-            {
-                var saga = cluster.NewName("saga");
-                var reserved = await cluster.ReserveAsync(client % 3, saga, isUndo: false, (apple, 1));
-                var charged = await cluster.ChargeAsync(client % 3, saga, isUndo: false, account, "1.00");
-                Assert.All([reserved, charged], result => Assert.True(result.Status is SagaCallStatus.Completed or SagaCallStatus.Rejected, result.ToString()));
-                completed = (completed.Reserved + (reserved.Status == SagaCallStatus.Completed ? 1 : 0), completed.Charged + (charged.Status == SagaCallStatus.Completed ? 1 : 0));
-            }
+        var results = await Task.WhenAll(
+            Enumerable
+                .Range(0, Clients)
+                .Select(async client =>
+                {
+                    var completed = (Reserved: 0, Charged: 0);
+                    for (var i = 0; i < each; i++)
+                    {
+                        var saga = cluster.NewName("saga");
+                        var reserved = await cluster.ReserveAsync(client % 3, saga, isUndo: false, (apple, 1));
+                        var charged = await cluster.ChargeAsync(client % 3, saga, isUndo: false, account, "1.00");
+                        Assert.All([reserved, charged], result =>
+                            Assert.True(
+                                result.Status is SagaCallStatus.Completed or SagaCallStatus.Rejected,
+                                result.ToString()
+                            )
+                        );
+                        completed = (
+                            completed.Reserved + (reserved.Status == SagaCallStatus.Completed ? 1 : 0),
+                            completed.Charged + (charged.Status == SagaCallStatus.Completed ? 1 : 0)
+                        );
+                    }
 
-            return completed;
-        }));
+                    return completed;
+                })
+        );
 
-        Assert.Equal(((Clients * each) - 100, (Clients * each) - 200), (results.Sum(result => result.Reserved), results.Sum(result => result.Charged)));
+        Assert.Equal(
+            ((Clients * each) - 100, (Clients * each) - 200),
+            (results.Sum(result => result.Reserved), results.Sum(result => result.Charged))
+        );
         Assert.Equal((0, "0.00"), (await cluster.StockAsync(apple), await cluster.BalanceAsync(account)));
     }
 
@@ -139,7 +220,9 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     {
         Assert.Empty(ProcessOrder.Definition.FindProblems());
         var services = cluster.Nodes.Service<IEnumerable<ISagaService>>(0).ToDictionary(service => service.Name);
-        Assert.All(ProcessOrder.Definition.Steps, step => Assert.Equal(step.Compensation, services[step.Service].Actions[step.Action]));
+        Assert.All(ProcessOrder.Definition.Steps, step =>
+            Assert.Equal(step.Compensation, services[step.Service].Actions[step.Action])
+        );
     }
 
     [Fact]
@@ -147,10 +230,17 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         SagaDefinition[] builtIn = [new("early", 1, ProcessOrder.Definition.Steps, null)];
-        var definitions = new SagaDefinitions(cluster.Nodes.Service<SagaRows>(0), cluster.Nodes.Keys(0), cluster.Nodes.Service<SagaServiceRegistry>(0), builtIn);
+        var definitions = new SagaDefinitions(
+            cluster.Nodes.Service<SagaRows>(0),
+            cluster.Nodes.Keys(0),
+            cluster.Nodes.Service<SagaServiceRegistry>(0),
+            builtIn
+        );
 
         Assert.Null((await definitions.FindNewestAsync("early", GrainDbCluster.Timeout, cancellationToken)).Failure);
-        Assert.Null((await cluster.Sagas(1).FindDefinitionAsync("early", 1, GrainDbCluster.Timeout, cancellationToken)).Failure);
+        Assert.Null(
+            (await cluster.Sagas(1).FindDefinitionAsync("early", 1, GrainDbCluster.Timeout, cancellationToken)).Failure
+        );
     }
 
     [Fact]
@@ -158,10 +248,34 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
     {
         var sku = cluster.NewName("apple");
         var stamp = new GrainDb.Interfaces.Transactions.IdempotencyStamp(sku, 1, default);
-        var first = await cluster.Orders(0).SetArticleAsync(new Article(sku, 5, new Money(100)), stamp, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var first = await cluster
+            .Orders(0)
+            .SetArticleAsync(
+                new Article(sku, 5, new Money(100)),
+                stamp,
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
         await cluster.ReserveAsync(0, cluster.NewName("saga"), isUndo: false, (sku, 2));
-        var again = await cluster.Orders(1).SetArticleAsync(new Article(sku, 5, new Money(100)), stamp, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
-        var other = await cluster.Orders(2).SetArticleAsync(new Article(sku, 7, new Money(100)), stamp with { RequestHash = 2 }, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+        var again = await cluster
+            .Orders(1)
+            .SetArticleAsync(
+                new Article(sku, 5, new Money(100)),
+                stamp,
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
+        var other = await cluster
+            .Orders(2)
+            .SetArticleAsync(
+                new Article(sku, 7, new Money(100)),
+                stamp with
+                {
+                    RequestHash = 2,
+                },
+                GrainDbCluster.Timeout,
+                TestContext.Current.CancellationToken
+            );
 
         Assert.Equal((true, false), (first.IsNew, first.IsRepeated));
         Assert.Equal((true, true), (again.IsNew, again.IsRepeated));

@@ -15,8 +15,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Orders;
 
 /// <summary>
-/// Whatever calls of a step come, however often, in whatever order and from whichever node, they make at most one effect, and an effect that is undone is gone. Every
-/// sequence of up to three is tried (four in the long form), and many that run at once.
+/// Whatever calls of a step come, however often, in whatever order and from whichever node, they make at most one
+/// effect, and an effect that is undone is gone. Every sequence of up to three is tried (four in the long form), and
+/// many that run at once.
 /// </summary>
 public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixture<OrderCluster>
 {
@@ -52,11 +53,17 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
             for (var i = 0; i < sequence.Length; i++)
             {
                 var told = await HappenAsync(i % 3, saga, sku, sequence[i]);
-                Assert.True(model.Happen(sequence[i]) == told, $"{string.Join(' ', sequence)}: at {i} it was told {told}");
+                Assert.True(
+                    model.Happen(sequence[i]) == told,
+                    $"{string.Join(' ', sequence)}: at {i} it was told {told}"
+                );
             }
 
             expected -= model.HasEffect ? Taken : 0;
-            Assert.Equal((expected, string.Join(' ', sequence)), (await cluster.StockAsync(sku), string.Join(' ', sequence)));
+            Assert.Equal(
+                (expected, string.Join(' ', sequence)),
+                (await cluster.StockAsync(sku), string.Join(' ', sequence))
+            );
         }
     }
 
@@ -65,17 +72,30 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
     [InlineData(false)]
     public async Task A_participant_that_keeps_no_records_or_acts_after_its_undo_is_noticed(bool keepsRecords)
     {
-        var broken = new InventoryService(new Participant(new SpoiledTransactions(cluster.Nodes, keepsRecords), TimeProvider.System));
+        var broken = new InventoryService(
+            new Participant(new SpoiledTransactions(cluster.Nodes, keepsRecords), TimeProvider.System)
+        );
         var sku = cluster.NewName("article");
         await cluster.SetStockAsync(sku, Stock);
         var isNoticed = false;
-        foreach (var sequence in new Happening[][] { [Happening.Do, Happening.Do], [Happening.Undo, Happening.Do], [Happening.Do, Happening.Undo, Happening.Undo] })
+        foreach (
+            var sequence in new Happening[][]
+            {
+                [Happening.Do, Happening.Do],
+                [Happening.Undo, Happening.Do],
+                [Happening.Do, Happening.Undo, Happening.Undo],
+            }
+        )
         {
             var (saga, model, before) = (cluster.NewName("saga"), new StepModel(), await cluster.StockAsync(sku));
             foreach (var happening in sequence)
             {
                 var call = OrderCluster.Call(
-                    happening == Happening.Undo ? InventoryService.Release : InventoryService.Reserve, saga, happening == Happening.Undo, new { lines = new[] { new { sku, quantity = Taken } } });
+                    happening == Happening.Undo ? InventoryService.Release : InventoryService.Reserve,
+                    saga,
+                    happening == Happening.Undo,
+                    new { lines = new[] { new { sku, quantity = Taken } } }
+                );
                 await broken.CallAsync(call, TestContext.Current.CancellationToken);
                 model.Happen(happening);
             }
@@ -94,11 +114,23 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
         await HappenAsync(0, saga, sku, Happening.Do);
         var service = cluster.Service(1, InventoryService.ServiceName);
 
-        Assert.Null(await service.ForgetAsync([(saga, "step")], Timestamp.FromTime(DateTimeOffset.UtcNow - TimeSpan.FromHours(1)), TestContext.Current.CancellationToken));
+        Assert.Null(
+            await service.ForgetAsync(
+                [(saga, "step")],
+                Timestamp.FromTime(DateTimeOffset.UtcNow - TimeSpan.FromHours(1)),
+                TestContext.Current.CancellationToken
+            )
+        );
         await HappenAsync(1, saga, sku, Happening.Do);
         Assert.Equal(Stock - Taken, await cluster.StockAsync(sku));
 
-        Assert.Null(await service.ForgetAsync([(saga, "step")], Timestamp.FromTime(DateTimeOffset.UtcNow + TimeSpan.FromHours(1)), TestContext.Current.CancellationToken));
+        Assert.Null(
+            await service.ForgetAsync(
+                [(saga, "step")],
+                Timestamp.FromTime(DateTimeOffset.UtcNow + TimeSpan.FromHours(1)),
+                TestContext.Current.CancellationToken
+            )
+        );
         await HappenAsync(2, saga, sku, Happening.Do);
         Assert.Equal(Stock - (2 * Taken), await cluster.StockAsync(sku));
     }
@@ -108,24 +140,36 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
     {
         var sku = cluster.NewName("article");
         await cluster.SetStockAsync(sku, Stock);
-        await Gen.Enum<Happening>().Array[1, 7].SampleAsync(
-            async others =>
-            {
-                var before = await cluster.StockAsync(sku);
-                var saga = cluster.NewName("saga");
-                Happening[] happenings = [Happening.Do, .. others];
+        await Gen.Enum<Happening>()
+            .Array[1, 7]
+            .SampleAsync(
+                async others =>
+                {
+                    var before = await cluster.StockAsync(sku);
+                    var saga = cluster.NewName("saga");
+                    Happening[] happenings = [Happening.Do, .. others];
 
-                var told = await Task.WhenAll(happenings.Select((happening, index) => HappenAsync(index % 3, saga, sku, happening)));
+                    var told = await Task.WhenAll(
+                        happenings.Select((happening, index) => HappenAsync(index % 3, saga, sku, happening))
+                    );
 
-                var done = await HappenAsync(0, saga, sku, Happening.Do) == Told.Done;
-                Assert.All(happenings.Zip(told).Where(call => call.First == Happening.Do), call => Assert.Equal(done, call.Second == Told.Done));
-                var mayStand = done && (!others.Contains(Happening.Undo) || others.Contains(Happening.UndoneByOperator));
-                var mayBeGone = !done || others.Contains(Happening.Undo) || others.Contains(Happening.SkippedByOperator);
-                var taken = before - await cluster.StockAsync(sku);
-                Assert.True((mayStand && taken == Taken) || (mayBeGone && taken == 0), $"{string.Join(' ', happenings)}: done {done}, taken {taken}");
-            },
-            iter: 100,
-            threads: 1);
+                    var done = await HappenAsync(0, saga, sku, Happening.Do) == Told.Done;
+                    Assert.All(happenings.Zip(told).Where(call => call.First == Happening.Do), call =>
+                        Assert.Equal(done, call.Second == Told.Done)
+                    );
+                    var mayStand =
+                        done && (!others.Contains(Happening.Undo) || others.Contains(Happening.UndoneByOperator));
+                    var mayBeGone =
+                        !done || others.Contains(Happening.Undo) || others.Contains(Happening.SkippedByOperator);
+                    var taken = before - await cluster.StockAsync(sku);
+                    Assert.True(
+                        (mayStand && taken == Taken) || (mayBeGone && taken == 0),
+                        $"{string.Join(' ', happenings)}: done {done}, taken {taken}"
+                    );
+                },
+                iter: 100,
+                threads: 1
+            );
     }
 
     [Fact]
@@ -140,29 +184,54 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                 await cluster.SetBalanceAsync(account, "5.00");
                 var sagas = Enumerable.Range(0, 5).Select(_ => cluster.NewName("saga")).ToArray();
 
-                await Task.WhenAll(calls.Select(call => call.Item3
-                    ? cluster.ReserveAsync(call.Item2, sagas[call.Item1], call.Item4, (sku, 1))
-                    : cluster.ChargeAsync(call.Item2, sagas[call.Item1], call.Item4, account, "2.00")));
+                await Task.WhenAll(
+                    calls.Select(call =>
+                        call.Item3
+                            ? cluster.ReserveAsync(call.Item2, sagas[call.Item1], call.Item4, (sku, 1))
+                            : cluster.ChargeAsync(call.Item2, sagas[call.Item1], call.Item4, account, "2.00")
+                    )
+                );
 
                 var (stock, money) = (4L, 500L);
                 foreach (var saga in sagas)
                 {
-                    // What stands is what a repeated do completes and no undo has gone over: ask by undoing it, which changes what it changes.
-                    var (stockBefore, balanceBefore) = (await cluster.StockAsync(sku), await cluster.BalanceAsync(account));
+                    // What stands is what a repeated do completes and no undo has gone over: ask by undoing it, which
+                    // changes what it changes.
+                    var (stockBefore, balanceBefore) = (
+                        await cluster.StockAsync(sku),
+                        await cluster.BalanceAsync(account)
+                    );
                     Assert.InRange(stockBefore, 0, 4);
-                    Assert.Equal(SagaCallStatus.Completed, (await cluster.ReserveAsync(0, saga, isUndo: true, (sku, 1))).Status);
-                    Assert.Equal(SagaCallStatus.Completed, (await cluster.ChargeAsync(1, saga, isUndo: true, account, "2.00")).Status);
+                    Assert.Equal(
+                        SagaCallStatus.Completed,
+                        (await cluster.ReserveAsync(0, saga, isUndo: true, (sku, 1))).Status
+                    );
+                    Assert.Equal(
+                        SagaCallStatus.Completed,
+                        (await cluster.ChargeAsync(1, saga, isUndo: true, account, "2.00")).Status
+                    );
                     Assert.InRange(await cluster.StockAsync(sku) - stockBefore, 0, 1);
-                    Assert.Contains(Hundredths(await cluster.BalanceAsync(account)) - Hundredths(balanceBefore), new[] { 0L, 200L });
+                    Assert.Contains(
+                        Hundredths(await cluster.BalanceAsync(account)) - Hundredths(balanceBefore),
+                        new[] { 0L, 200L }
+                    );
                 }
 
-                Assert.Equal((stock, money), (await cluster.StockAsync(sku), Hundredths(await cluster.BalanceAsync(account))));
+                Assert.Equal(
+                    (stock, money),
+                    (await cluster.StockAsync(sku), Hundredths(await cluster.BalanceAsync(account)))
+                );
             },
             iter: 25,
-            threads: 1);
+            threads: 1
+        );
     }
 
-    private static long Hundredths(string amount) => long.Parse(amount.Replace(".", "", StringComparison.Ordinal), System.Globalization.CultureInfo.InvariantCulture);
+    private static long Hundredths(string amount) =>
+        long.Parse(
+            amount.Replace(".", "", StringComparison.Ordinal),
+            System.Globalization.CultureInfo.InvariantCulture
+        );
 
     private async Task<Told> HappenAsync(int node, string saga, string sku, Happening happening)
     {
@@ -178,20 +247,48 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
             };
         }
 
-        var call = OrderCluster.Call(InventoryService.Reserve, saga, isUndo: false, new { lines = new[] { new { sku, quantity = Taken } } });
-        var refusal = await cluster.Service(node, InventoryService.ServiceName).SettleAsync(
-            call, happening == Happening.SkippedByOperator, JsonSerializer.SerializeToElement(new { amount = "0.00" }), TestContext.Current.CancellationToken);
+        var call = OrderCluster.Call(
+            InventoryService.Reserve,
+            saga,
+            isUndo: false,
+            new { lines = new[] { new { sku, quantity = Taken } } }
+        );
+        var refusal = await cluster
+            .Service(node, InventoryService.ServiceName)
+            .SettleAsync(
+                call,
+                happening == Happening.SkippedByOperator,
+                JsonSerializer.SerializeToElement(new { amount = "0.00" }),
+                TestContext.Current.CancellationToken
+            );
         return refusal is null ? Told.Settled : Told.Refused;
     }
 
-    /// <summary>Leaves a part of a participant's transactions out: its records, or the check that no undo came before a way forward.</summary>
+    /// <summary>
+    /// Leaves a part of a participant's transactions out: its records, or the check that no undo came before a way
+    /// forward.
+    /// </summary>
     private sealed class SpoiledTransactions(GrainDbCluster nodes, bool keepsRecords)
-        : SystemTransactions(nodes.Service<CoordinatorContext>(0), nodes.Service<MetaCache>(0), nodes.Service<RangeCalls>(0), TimeProvider.System)
+        : SystemTransactions(
+            nodes.Service<CoordinatorContext>(0),
+            nodes.Service<MetaCache>(0),
+            nodes.Service<RangeCalls>(0),
+            TimeProvider.System
+        )
     {
-        public override ValueTask<TransactResult> TransactAsync(TransactRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+        public override ValueTask<TransactResult> TransactAsync(
+            TransactRequest request,
+            TimeSpan timeout,
+            CancellationToken cancellationToken
+        )
         {
             var isUndo = request.Writes.Any(write => IsRecord(write.Write.Key, "/undo"));
-            var spoiled = !keepsRecords ? request with { Writes = [.. request.Writes.Where(write => !IsRecord(write.Write.Key, ""))] }
+            var spoiled =
+                !keepsRecords
+                    ? request with
+                    {
+                        Writes = [.. request.Writes.Where(write => !IsRecord(write.Write.Key, ""))],
+                    }
                 : isUndo ? request
                 : request with { Checks = [.. request.Checks.Where(check => !IsRecord(check.Key, "/undo"))] };
             return base.TransactAsync(spoiled, timeout, cancellationToken);

@@ -3,7 +3,10 @@ using GrainDb.Engine.Sagas;
 
 namespace GrainDb.Cluster.Tests.Orders;
 
-/// <summary>Calls of services while a node dies and comes back. Whoever gets no answer calls again, on another node, as the engine of sagas does.</summary>
+/// <summary>
+/// Calls of services while a node dies and comes back. Whoever gets no answer calls again, on another node, as the
+/// engine of sagas does.
+/// </summary>
 public sealed class ServicesUnderCrashTests : IAsyncLifetime
 {
     private const int Clients = 8;
@@ -38,20 +41,35 @@ public sealed class ServicesUnderCrashTests : IAsyncLifetime
         var kept = (await Task.WhenAll(clients)).SelectMany(order => order).ToList();
         Assert.Equal(OrdersPerPhase - kept.Count(order => order.Sku == "a"), await _cluster.StockAsync("a", Victim));
         Assert.Equal(1_000_000 - kept.Count(order => order.Sku == "b"), await _cluster.StockAsync("b", Victim));
-        Assert.Equal($"{1_000_000 - kept.Count(order => order.Account == "rich")}.00", await _cluster.BalanceAsync("rich", Victim));
-        Assert.Equal($"{20 - kept.Count(order => order.Account == "poor")}.00", await _cluster.BalanceAsync("poor", Victim));
+        Assert.Equal(
+            $"{1_000_000 - kept.Count(order => order.Account == "rich")}.00",
+            await _cluster.BalanceAsync("rich", Victim)
+        );
+        Assert.Equal(
+            $"{20 - kept.Count(order => order.Account == "poor")}.00",
+            await _cluster.BalanceAsync("poor", Victim)
+        );
     }
 
-    /// <summary>Orders, one after the other: what was reserved and cannot be paid is released; one in four is given back altogether.</summary>
+    /// <summary>
+    /// Orders, one after the other: what was reserved and cannot be paid is released; one in four is given back
+    /// altogether.
+    /// </summary>
     private async Task<List<(string Sku, string Account)>> RunAsync(int client)
     {
         var random = new Random(client);
         var kept = new List<(string, string)>();
         while (!_stopped)
         {
-            var (saga, sku, account) = (_cluster.NewName("saga"), random.Next(2) == 0 ? "a" : "b", random.Next(3) == 0 ? "poor" : "rich");
+            var (saga, sku, account) = (
+                _cluster.NewName("saga"),
+                random.Next(2) == 0 ? "a" : "b",
+                random.Next(3) == 0 ? "poor" : "rich"
+            );
             var reserved = await FinallyAsync(node => _cluster.ReserveAsync(node, saga, isUndo: false, (sku, 1)));
-            var charged = reserved && await FinallyAsync(node => _cluster.ChargeAsync(node, saga, isUndo: false, account, "1.00"));
+            var charged =
+                reserved
+                && await FinallyAsync(node => _cluster.ChargeAsync(node, saga, isUndo: false, account, "1.00"));
             if (charged && random.Next(4) > 0)
             {
                 kept.Add((sku, account));

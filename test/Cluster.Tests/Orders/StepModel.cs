@@ -11,7 +11,10 @@ internal enum Told
     Settled,
 }
 
-/// <summary>A step of a saga by the rules of docs/protocols/sagas.md: the first of each direction counts, and who comes second is told of it.</summary>
+/// <summary>
+/// A step of a saga by the rules of docs/protocols/sagas.md: the first of each direction counts, and who comes second
+/// is told of it.
+/// </summary>
 internal sealed class StepModel
 {
     private Told? _do;

@@ -9,16 +9,17 @@ public sealed class GrainCallsTests
 {
     private static readonly Failure Unanswered = Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer");
 
-    public static TheoryData<Exception, Outcome?> Exceptions => new()
-    {
-        { new PlacementUnavailableException("node n2 is down"), Outcome.NotApplied },
-        { CallFailures.Rejected(), Outcome.NotApplied },
-        { new SiloUnavailableException(), Outcome.Unknown },
-        { new TimeoutException(), Outcome.Unknown },
-        { new OrleansException(), Outcome.Unknown },
-        { new InvalidOperationException(), null },
-        { new OperationCanceledException(), null },
-    };
+    public static TheoryData<Exception, Outcome?> Exceptions =>
+        new()
+        {
+            { new PlacementUnavailableException("node n2 is down"), Outcome.NotApplied },
+            { CallFailures.Rejected(), Outcome.NotApplied },
+            { new SiloUnavailableException(), Outcome.Unknown },
+            { new TimeoutException(), Outcome.Unknown },
+            { new OrleansException(), Outcome.Unknown },
+            { new InvalidOperationException(), null },
+            { new OperationCanceledException(), null },
+        };
 
     [Theory]
     [MemberData(nameof(Exceptions), DisableDiscoveryEnumeration = true)]

@@ -15,20 +15,37 @@ public sealed class PinnedGrainTests
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
         var silos = cluster.Silos;
-        var director = cluster.Service<IServiceProvider>(0).GetRequiredKeyedService<IPlacementDirector>(typeof(RingPlacementStrategy));
-        Task<SiloAddress> PlaceAsync(string type, string key, SiloAddress? hint = null) => director.OnAddActivation(
-            new RingPlacementStrategy(),
-            new PlacementTarget(
-                GrainId.Create(type, key), hint is null ? [] : new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = hint }, default, 0),
-            new EverySilo(silos.Values));
+        var director = cluster
+            .Service<IServiceProvider>(0)
+            .GetRequiredKeyedService<IPlacementDirector>(typeof(RingPlacementStrategy));
+        Task<SiloAddress> PlaceAsync(string type, string key, SiloAddress? hint = null) =>
+            director.OnAddActivation(
+                new RingPlacementStrategy(),
+                new PlacementTarget(
+                    GrainId.Create(type, key),
+                    hint is null ? [] : new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = hint },
+                    default,
+                    0
+                ),
+                new EverySilo(silos.Values)
+            );
 
         foreach (var type in new[] { "graindb-replica", "graindb-leader", "graindb-node" })
         {
             foreach (var (node, silo) in silos)
-                Assert.Equal(silo, await PlaceAsync(type, type != "graindb-node" ? new ReplicaKey(new RangeId(7), node).ToString() : node, hint: silos["Silo_2"]));
+                Assert.Equal(
+                    silo,
+                    await PlaceAsync(
+                        type,
+                        type != "graindb-node" ? new ReplicaKey(new RangeId(7), node).ToString() : node,
+                        hint: silos["Silo_2"]
+                    )
+                );
         }
 
-        var down = await Assert.ThrowsAsync<PlacementUnavailableException>(() => PlaceAsync("graindb-replica", "7@Silo_9"));
+        var down = await Assert.ThrowsAsync<PlacementUnavailableException>(() =>
+            PlaceAsync("graindb-replica", "7@Silo_9")
+        );
         Assert.Equal("node Silo_9 is down", down.Message);
         foreach (var wrong in new[] { "7", "@Silo_0", "7@", "x@Silo_0", "-7@Silo_0", "7 @Silo_0" })
             await Assert.ThrowsAsync<PlacementUnavailableException>(() => PlaceAsync("graindb-replica", wrong));

@@ -5,7 +5,10 @@ using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Cluster.Tests.Placement;
 
-/// <summary>A call for a range arrives at n4, the only node of its Orleans cluster. In the view of n4, the range is on n1, n2 and n3.</summary>
+/// <summary>
+/// A call for a range arrives at n4, the only node of its Orleans cluster. In the view of n4, the range is on n1, n2
+/// and n3.
+/// </summary>
 public sealed class RangePlacementTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -33,7 +36,11 @@ public sealed class RangePlacementTests
                 await PlaceAsync(called);
                 return null;
             },
-            isWrite: true, waitsForLeader: true, TimeSpan.FromMinutes(1), Token);
+            isWrite: true,
+            waitsForLeader: true,
+            TimeSpan.FromMinutes(1),
+            Token
+        );
 
         Assert.Null(await caller.PassTimeAsync(request.AsTask(), stepMs: 10));
         Assert.True(called.Meta.Refusals > 0);
@@ -58,7 +65,11 @@ public sealed class RangePlacementTests
         var placing = PlaceAsync(called);
         called.Time.Advance(TimeSpan.FromMilliseconds(200));
 
-        Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(() => placing.WaitAsync(Hanging.Limit, Token))).IsElsewhere);
+        Assert.True(
+            (
+                await Assert.ThrowsAsync<PlacementUnavailableException>(() => placing.WaitAsync(Hanging.Limit, Token))
+            ).IsElsewhere
+        );
     }
 
     private static async Task<FakeRanges> StartAsync(params string[] down)
@@ -68,5 +79,6 @@ public sealed class RangePlacementTests
         return node;
     }
 
-    private static Task<SiloAddress> PlaceAsync(FakeRanges node) => new RingPlacementDirector(node.Live, node.Cache).PlaceAsync(FakeRanges.Left, [node.Live.Find("n4")!]);
+    private static Task<SiloAddress> PlaceAsync(FakeRanges node) =>
+        new RingPlacementDirector(node.Live, node.Cache).PlaceAsync(FakeRanges.Left, [node.Live.Find("n4")!]);
 }

@@ -53,7 +53,8 @@ public sealed class LeaderTransferTests
         var ranges = new FakeRanges("n4", "n2");
 
         var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
-            ViewOf(ranges).TransferLeaderAsync(new RangeId(range), node, TestContext.Current.CancellationToken));
+            ViewOf(ranges).TransferLeaderAsync(new RangeId(range), node, TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal((code, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
         Assert.Equal(["n1", "n2", "n3"], ranges.Meta.Range(FakeRanges.Left).Nodes);
@@ -61,7 +62,23 @@ public sealed class LeaderTransferTests
     }
 
     /// <summary>What tells of this node alone is not looked at.</summary>
-    private static ClusterView ViewOf(FakeRanges ranges) => new(
-        new NodeOptions { Name = "n4", DataDirectory = "", BootstrapNodes = ["n1"] }, ranges.Requests, membership: null!, storage: null!, clocks: null!,
-            ranges.Live, ranges.Silent, sizes: null!, ranges.Grains, silo: null!, ranges.Time);
+    private static ClusterView ViewOf(FakeRanges ranges) =>
+        new(
+            new NodeOptions
+            {
+                Name = "n4",
+                DataDirectory = "",
+                BootstrapNodes = ["n1"],
+            },
+            ranges.Requests,
+            membership: null!,
+            storage: null!,
+            clocks: null!,
+            ranges.Live,
+            ranges.Silent,
+            sizes: null!,
+            ranges.Grains,
+            silo: null!,
+            ranges.Time
+        );
 }

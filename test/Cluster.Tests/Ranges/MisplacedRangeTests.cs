@@ -15,8 +15,12 @@ public sealed class MisplacedRangeTests
         var cancellationToken = TestContext.Current.CancellationToken;
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
-        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 1 }, cancellationToken);
-        var range = (await cluster.View(0).GetRangesAsync("shop", unhealthyOnly: false, cancellationToken)).Single().Descriptor;
+        await cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 1 }, cancellationToken);
+        var range = (await cluster.View(0).GetRangesAsync("shop", unhealthyOnly: false, cancellationToken))
+            .Single()
+            .Descriptor;
         var others = Enumerable.Range(0, 3).Where(node => range.On(cluster.Nodes[node].Name) is null).ToList();
         var (caller, former) = (others[0], others[1]);
         RequestContext.Set(IPlacementDirector.PlacementHintKey, cluster.Nodes[former].Silo.SiloAddress);
@@ -24,7 +28,9 @@ public sealed class MisplacedRangeTests
         RequestContext.Clear();
 
         // No request comes meanwhile: one that meets the grain while it ends is placed anew, by luck.
-        await cluster.UntilAsync(async () => (await cluster.View(caller).GetRangeAsync(range.Id, cancellationToken)).Leader is not null);
+        await cluster.UntilAsync(async () =>
+            (await cluster.View(caller).GetRangeAsync(range.Id, cancellationToken)).Leader is not null
+        );
         Assert.Null((await cluster.PutAsync(caller, "shop", "k", "v")).Failure);
     }
 }

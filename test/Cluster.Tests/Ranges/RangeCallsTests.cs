@@ -8,11 +8,17 @@ namespace GrainDb.Cluster.Tests.Ranges;
 public sealed class RangeCallsTests
 {
     private static readonly TimeSpan Budget = TimeSpan.FromHours(1);
-    private static readonly Failure Electing = Failure.NotApplied(ErrorCode.Unavailable, "range 5 is electing its leader");
+    private static readonly Failure Electing = Failure.NotApplied(
+        ErrorCode.Unavailable,
+        "range 5 is electing its leader"
+    );
 
     private readonly FakeRanges _ranges = new("n1");
 
-    /// <summary>As in every rolling restart: the request has waited for a leader for a while, and the node that it is sent to at last has just stopped.</summary>
+    /// <summary>
+    /// As in every rolling restart: the request has waited for a leader for a while, and the node that it is sent to at
+    /// last has just stopped.
+    /// </summary>
     [Fact]
     public async Task A_leader_s_node_that_has_just_stopped_fails_no_request_however_long_that_has_waited()
     {
@@ -48,7 +54,9 @@ public sealed class RangeCallsTests
         Assert.InRange(attempts, 2, 10);
     }
 
-    /// <summary>As in every rolling restart. The leader's node said that it did not begin, so the write cannot happen twice.</summary>
+    /// <summary>
+    /// As in every rolling restart. The leader's node said that it did not begin, so the write cannot happen twice.
+    /// </summary>
     [Fact]
     public async Task A_write_that_a_stopping_node_rejected_is_sent_again()
     {
@@ -77,7 +85,11 @@ public sealed class RangeCallsTests
 
         var answer = await _ranges.Calls.RunAsync<Failure?>(
             _ => new(new TaskCompletionSource<Failure?>().Task),
-            isWrite: true, waitsForLeader: true, TimeSpan.FromSeconds(-1), TestContext.Current.CancellationToken);
+            isWrite: true,
+            waitsForLeader: true,
+            TimeSpan.FromSeconds(-1),
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Equal(ErrorCode.OutcomeUnknown, answer!.Code);
     }
@@ -87,13 +99,23 @@ public sealed class RangeCallsTests
     [InlineData(false, true, ErrorCode.Internal, Outcome.Unknown)]
     [InlineData(true, true, ErrorCode.OutcomeUnknown, Outcome.Unknown)]
     [InlineData(true, false, ErrorCode.Unavailable, Outcome.NotApplied)]
-    public async Task An_unexpected_error_is_internal_unless_the_node_is_stopping(bool isStopping, bool isWrite, ErrorCode code, Outcome outcome)
+    public async Task An_unexpected_error_is_internal_unless_the_node_is_stopping(
+        bool isStopping,
+        bool isWrite,
+        ErrorCode code,
+        Outcome outcome
+    )
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         _ranges.Host.IsLeaving = isStopping;
 
         var answer = await _ranges.Calls.RunAsync<Failure?>(
-            _ => throw new InvalidOperationException("a part is gone"), isWrite, waitsForLeader: true, Budget, TestContext.Current.CancellationToken);
+            _ => throw new InvalidOperationException("a part is gone"),
+            isWrite,
+            waitsForLeader: true,
+            Budget,
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Equal((code, outcome), (answer!.Code, answer.Outcome));
     }
@@ -101,7 +123,16 @@ public sealed class RangeCallsTests
     private async Task<Failure?> RunAsync(Func<Failure?> attempt)
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
-        return await _ranges.PassTimeAsync(_ranges.Calls.RunAsync<Failure?>(
-            _ => new(attempt()), isWrite: true, waitsForLeader: true, Budget, TestContext.Current.CancellationToken).AsTask());
+        return await _ranges.PassTimeAsync(
+            _ranges
+                .Calls.RunAsync<Failure?>(
+                    _ => new(attempt()),
+                    isWrite: true,
+                    waitsForLeader: true,
+                    Budget,
+                    TestContext.Current.CancellationToken
+                )
+                .AsTask()
+        );
     }
 }

@@ -26,7 +26,9 @@ public sealed class RangeLifeTests
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1], Impatient);
         var written = await cluster.PutAsync(0, "default", "k", "v");
 
-        await cluster.UntilAsync(async () => (await StatusAsync(cluster, "default")).Replicas.Single().State == ReplicaState.Idle);
+        await cluster.UntilAsync(async () =>
+            (await StatusAsync(cluster, "default")).Replicas.Single().State == ReplicaState.Idle
+        );
 
         var read = await cluster.GetAsync(0, "default", "k");
         Assert.Equal(written.Version, read.Version);
@@ -46,7 +48,9 @@ public sealed class RangeLifeTests
         for (var i = 0; i < 3; i++) // long enough for a range that is used every two seconds to be idle
         {
             await cluster.PutAsync(0, "default", "k", "v");
-            await cluster.UntilAsync(async () => (await StatusAsync(cluster, "default")).Replicas.Single().State == ReplicaState.Idle);
+            await cluster.UntilAsync(async () =>
+                (await StatusAsync(cluster, "default")).Replicas.Single().State == ReplicaState.Idle
+            );
         }
 
         Assert.Equal(leaders, Leaders());
@@ -59,7 +63,9 @@ public sealed class RangeLifeTests
         RangeId damaged;
         await using (var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions()))
         {
-            await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "other" }, TestContext.Current.CancellationToken);
+            await cluster
+                .Keyspaces(0)
+                .CreateAsync(new KeyspaceDescriptor { Name = "other" }, TestContext.Current.CancellationToken);
             for (var i = 0; i < 200; i++)
             {
                 await cluster.PutAsync(0, "default", $"k{i}", new string('x', 100));
@@ -84,7 +90,9 @@ public sealed class RangeLifeTests
             Assert.Equal((ErrorCode.Corruption, Outcome.NotApplied), (refused.Code, refused.Outcome));
             Assert.Contains(Path.GetFileName(log), refused.Detail, StringComparison.Ordinal);
             Assert.Contains("offset", refused.Detail, StringComparison.Ordinal);
-            var broken = Assert.Single(await cluster.View(0).GetRangesAsync(null, unhealthyOnly: true, TestContext.Current.CancellationToken));
+            var broken = Assert.Single(
+                await cluster.View(0).GetRangesAsync(null, unhealthyOnly: true, TestContext.Current.CancellationToken)
+            );
             Assert.Equal(damaged, broken.Descriptor.Id);
             Assert.Equal(ReplicaState.Broken, broken.Replicas.Single().State);
             Assert.Equal("fine", Encoding.UTF8.GetString((await cluster.GetAsync(0, "other", "k199")).Value.Span));
@@ -116,30 +124,55 @@ public sealed class RangeLifeTests
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1], new StorageOptions());
-        var keyspace = new KeyspaceDescriptor { Name = "short", Partitioning = KeyspacePartitioning.Hash, Partitions = 8 };
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "short",
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 8,
+        };
         await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
         for (var i = 0; i < 50; i++)
             await cluster.PutAsync(i % 2, "short", $"k{i}", "v");
         var before = Replicas(directory);
-        var ranges = (await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken)).FindKeyspace("short")!.Ranges.Select(range => range.Id).ToHashSet();
-        Assert.Contains(cluster.Service<LeaderRoutes>(0).Known.Concat(cluster.Service<LeaderRoutes>(1).Known), ranges.Contains);
+        var ranges = (await cluster.Service<MetaRequests>(0).RefreshAsync(TestContext.Current.CancellationToken))
+            .FindKeyspace("short")!
+            .Ranges.Select(range => range.Id)
+            .ToHashSet();
+        Assert.Contains(
+            cluster.Service<LeaderRoutes>(0).Known.Concat(cluster.Service<LeaderRoutes>(1).Known),
+            ranges.Contains
+        );
 
         await cluster.Keyspaces(1).DeleteAsync("short", TestContext.Current.CancellationToken);
 
         Assert.Equal(ErrorCode.KeyspaceNotFound, (await cluster.GetAsync(1, "short", "k1")).Failure?.Code);
         await cluster.UntilAsync(() => Task.FromResult(Replicas(directory) == before - (2 * 8)));
-        await cluster.UntilAsync(() => Task.FromResult(!cluster.Service<LeaderRoutes>(0).Known.Concat(cluster.Service<LeaderRoutes>(1).Known).Any(ranges.Contains)));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                !cluster
+                    .Service<LeaderRoutes>(0)
+                    .Known.Concat(cluster.Service<LeaderRoutes>(1).Known)
+                    .Any(ranges.Contains)
+            )
+        );
         await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
         Assert.False((await cluster.GetAsync(0, "short", "k1")).Found);
     }
 
-    /// <summary>A node whose view is old must not acknowledge writes into ranges that are about to be deleted.</summary>
+    /// <summary>
+    /// A node whose view is old must not acknowledge writes into ranges that are about to be deleted.
+    /// </summary>
     [Fact]
     public async Task What_is_acknowledged_after_a_keyspace_was_made_anew_stays_whoever_took_it()
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
-        var keyspace = new KeyspaceDescriptor { Name = "again", Partitioning = KeyspacePartitioning.Hash, Partitions = 6 };
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "again",
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 6,
+        };
         var before = Replicas(directory);
         for (var round = 0; round < 5; round++)
         {
@@ -148,7 +181,9 @@ public sealed class RangeLifeTests
                 Assert.Null((await cluster.PutAsync(i % 3, "again", $"k{i}", "before")).Failure);
             await cluster.Keyspaces(0).DeleteAsync("again", TestContext.Current.CancellationToken);
             await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
-            var written = await Task.WhenAll(Enumerable.Range(0, 12).Select(i => cluster.PutAsync(i % 3, "again", $"k{i}", $"round {round}")));
+            var written = await Task.WhenAll(
+                Enumerable.Range(0, 12).Select(i => cluster.PutAsync(i % 3, "again", $"k{i}", $"round {round}"))
+            );
             Assert.All(written, result => Assert.Null(result.Failure));
             Assert.All(written, result => Assert.False(result.Existed, "the old keyspace's data shows through"));
 
@@ -166,7 +201,12 @@ public sealed class RangeLifeTests
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions());
-        var keyspace = new KeyspaceDescriptor { Name = "cut", Partitions = 4, SplitKeys = ["b"u8.ToArray(), "c"u8.ToArray(), "d"u8.ToArray()] };
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "cut",
+            Partitions = 4,
+            SplitKeys = ["b"u8.ToArray(), "c"u8.ToArray(), "d"u8.ToArray()],
+        };
         await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
         string[] keys = [.. "abcde".SelectMany(letter => Enumerable.Range(0, 10).Select(i => $"{letter}{i}"))];
         foreach (var key in keys)
@@ -178,10 +218,26 @@ public sealed class RangeLifeTests
     private static async Task<List<string>> ScanAllAsync(GrainDbCluster cluster, bool reverse)
     {
         var found = new List<string>();
-        var query = new Interfaces.Keys.ScanQuery(default, null, default, Limit: 7, reverse, KeysOnly: false, ResumeKey: null);
+        var query = new Interfaces.Keys.ScanQuery(
+            default,
+            null,
+            default,
+            Limit: 7,
+            reverse,
+            KeysOnly: false,
+            ResumeKey: null
+        );
         while (true)
         {
-            var page = await cluster.Keys(1).ScanAsync("cut", query, ReadConsistency.Linearizable, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+            var page = await cluster
+                .Keys(1)
+                .ScanAsync(
+                    "cut",
+                    query,
+                    ReadConsistency.Linearizable,
+                    GrainDbCluster.Timeout,
+                    TestContext.Current.CancellationToken
+                );
             Assert.Null(page.Failure);
             Assert.All(page.Items, item => Assert.Equal("old", Encoding.UTF8.GetString(item.Value.Span)));
             found.AddRange(page.Items.Select(item => Encoding.UTF8.GetString(item.Key.Span)));
@@ -195,8 +251,12 @@ public sealed class RangeLifeTests
     }
 
     private static int Replicas(TestDirectory directory) =>
-        Directory.GetDirectories(directory.Path, "Silo_*").Sum(node => Directory.GetDirectories(Path.Combine(node, "ranges")).Length);
+        Directory
+            .GetDirectories(directory.Path, "Silo_*")
+            .Sum(node => Directory.GetDirectories(Path.Combine(node, "ranges")).Length);
 
     private static async Task<RangeStatus> StatusAsync(GrainDbCluster cluster, string keyspace) =>
-        (await cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, TestContext.Current.CancellationToken)).Single();
+        (
+            await cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, TestContext.Current.CancellationToken)
+        ).Single();
 }

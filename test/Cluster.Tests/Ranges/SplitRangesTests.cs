@@ -28,8 +28,17 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => services.AddPatientLeaders());
-        await _cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 3 }, CancellationToken);
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) => services.AddPatientLeaders()
+        );
+        await _cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 3 }, CancellationToken);
         for (var i = 0; i < Keys; i++)
             Assert.Null((await _cluster.PutAsync(i % 4, "shop", KeyOf(i), $"v{i}")).Failure);
     }
@@ -51,15 +60,24 @@ public sealed class SplitRangesTests : IAsyncLifetime
         await SplitAsync(KeyOf(20));
 
         var rest = await ScanAsync(page.ResumeKey, page.ReadTimestamp, limit: Keys);
-        Assert.Equal(Enumerable.Range(0, Keys).Select(KeyOf), page.Items.Concat(rest.Items).Select(item => Encoding.UTF8.GetString(item.Key.Span)));
+        Assert.Equal(
+            Enumerable.Range(0, Keys).Select(KeyOf),
+            page.Items.Concat(rest.Items).Select(item => Encoding.UTF8.GetString(item.Key.Span))
+        );
         var repeated = await WriteOnceAsync(stamp);
         Assert.Equal((first.Version, true), (repeated.Version, repeated.IsRepeated));
         Assert.False((await _cluster.GetAsync(3, "shop", "once", page.ReadTimestamp)).Found); // as it was before
-        var (lower, upper) = (await _cluster.PutAsync(2, "shop", KeyOf(0), "new"), await _cluster.PutAsync(2, "shop", KeyOf(39), "new"));
+        var (lower, upper) = (
+            await _cluster.PutAsync(2, "shop", KeyOf(0), "new"),
+            await _cluster.PutAsync(2, "shop", KeyOf(39), "new")
+        );
         Assert.True(upper.Version > lower.Version);
         await reader.UntilAsync(upper.Version);
         await reader.StopAsync();
-        Assert.Equal([first.Version, lower.Version, upper.Version], reader.Changes.Select(change => change.Version).Where(version => version > page.ReadTimestamp));
+        Assert.Equal(
+            [first.Version, lower.Version, upper.Version],
+            reader.Changes.Select(change => change.Version).Where(version => version > page.ReadTimestamp)
+        );
     }
 
     [Fact]
@@ -77,7 +95,9 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
         await AssertWholeAsync(ranges: 5);
         foreach (var range in await RangesAsync())
-            Assert.Null(await OnceAvailableAsync(() => _cluster.View(0).CheckpointAsync(range.Descriptor.Id, CancellationToken)));
+            Assert.Null(
+                await OnceAvailableAsync(() => _cluster.View(0).CheckpointAsync(range.Descriptor.Id, CancellationToken))
+            );
     }
 
     [Fact]
@@ -89,7 +109,9 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
         var operation = await topology.DrainAsync(leaving, CancellationToken);
 
-        await _cluster.UntilAsync(async () => (await topology.GetOperationAsync(operation.Id, CancellationToken))!.State == OperationState.Done);
+        await _cluster.UntilAsync(async () =>
+            (await topology.GetOperationAsync(operation.Id, CancellationToken))!.State == OperationState.Done
+        );
         await AssertWholeAsync(ranges: 2);
         Assert.DoesNotContain(await RangesAsync(), range => range.Descriptor.On(leaving) is not null);
     }
@@ -101,13 +123,23 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
         await _cluster.Keyspaces(0).DeleteAsync("shop", idempotency: null, CancellationToken);
 
-        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 4).All(node => _cluster.Service<NodeStorage>(node).FindReplica(split.Id) is null)));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable.Range(0, 4).All(node => _cluster.Service<NodeStorage>(node).FindReplica(split.Id) is null)
+            )
+        );
     }
 
     [Fact]
     public async Task What_cannot_be_split_is_refused_with_the_reason()
     {
-        var wide = new KeyspaceDescriptor { Name = "wide", Family = KeyspaceFamily.Eventual, Partitions = 1, Partitioning = KeyspacePartitioning.Hash };
+        var wide = new KeyspaceDescriptor
+        {
+            Name = "wide",
+            Family = KeyspaceFamily.Eventual,
+            Partitions = 1,
+            Partitioning = KeyspacePartitioning.Hash,
+        };
         await _cluster.Keyspaces(0).CreateAsync(wide, CancellationToken);
         await _cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "empty" }, CancellationToken);
 
@@ -125,17 +157,29 @@ public sealed class SplitRangesTests : IAsyncLifetime
         var range = await WatchedRange.FindAsync(_cluster, "shop");
         using var held = await range.HoldLeaderAsync();
         var leader = range.Order[0];
-        var meta = (await _cluster.View(0).GetRangeAsync(new RangeId(0), CancellationToken)).Leader; // the split writes there first
-        var follower = Enumerable.Range(0, 4).First(node => node != leader && _cluster.Nodes[node].Name != meta && range.Descriptor.On(_cluster.Nodes[node].Name) is not null);
+        // The split writes there first.
+        var meta = (await _cluster.View(0).GetRangeAsync(new RangeId(0), CancellationToken)).Leader;
+        var follower = Enumerable
+            .Range(0, 4)
+            .First(node =>
+                node != leader
+                && _cluster.Nodes[node].Name != meta
+                && range.Descriptor.On(_cluster.Nodes[node].Name) is not null
+            );
 
         await _cluster.CutAsync(_cluster.Nodes[leader], _cluster.Nodes[follower]);
         held.Dispose();
-        var refused = await Assert.ThrowsAsync<GrainDbException>(
-            () => _cluster.Service<RangeSplits>(leader).SplitAsync(held.Leader, key: null, CancellationToken));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            _cluster.Service<RangeSplits>(leader).SplitAsync(held.Leader, key: null, CancellationToken)
+        );
         await _cluster.HealAsync();
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused.Failure.Code, refused.Failure.Outcome));
-        Assert.Contains($"{_cluster.Nodes[follower].Name} does not answer", refused.Failure.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{_cluster.Nodes[follower].Name} does not answer",
+            refused.Failure.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -150,8 +194,11 @@ public sealed class SplitRangesTests : IAsyncLifetime
         using (await meta.HoldElectionAsync())
         {
             held.Dispose();
-            split = _cluster.Service<RangeSplits>(leader).SplitAsync(held.Leader, Encoding.UTF8.GetBytes(KeyOf(20)), CancellationToken);
-            await Assert.ThrowsAsync<GrainDbException>(() => cache.RefreshAsync(CancellationToken)); // it ends no earlier than the split's first look
+            split = _cluster
+                .Service<RangeSplits>(leader)
+                .SplitAsync(held.Leader, Encoding.UTF8.GetBytes(KeyOf(20)), CancellationToken);
+            // It ends no earlier than the split's first look.
+            await Assert.ThrowsAsync<GrainDbException>(() => cache.RefreshAsync(CancellationToken));
         }
 
         Assert.Equal(KeyOf(20), Encoding.UTF8.GetString((await split).Start));
@@ -162,9 +209,18 @@ public sealed class SplitRangesTests : IAsyncLifetime
 
     private async Task AssertRefusedAsync(string keyspace, ErrorCode code, string reason, string? key = null)
     {
-        var range = (await _cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken))[0].Descriptor.Id;
-        var refused = await OnceAvailableAsync(
-            () => _cluster.View(0).SplitAsync(range, key is null ? default(ReadOnlyMemory<byte>?) : Encoding.UTF8.GetBytes(key), CancellationToken));
+        var range = (await _cluster.View(0).GetRangesAsync(keyspace, unhealthyOnly: false, CancellationToken))[0]
+            .Descriptor
+            .Id;
+        var refused = await OnceAvailableAsync(() =>
+            _cluster
+                .View(0)
+                .SplitAsync(
+                    range,
+                    key is null ? default(ReadOnlyMemory<byte>?) : Encoding.UTF8.GetBytes(key),
+                    CancellationToken
+                )
+        );
         Assert.NotNull(refused);
         Assert.Equal((code, Outcome.NotApplied), (refused.Code, refused.Outcome));
         Assert.Contains(reason, refused.Detail, StringComparison.Ordinal);
@@ -191,7 +247,8 @@ public sealed class SplitRangesTests : IAsyncLifetime
         return failure;
     }
 
-    private async Task<IReadOnlyList<RangeStatus>> RangesAsync() => await _cluster.View(0).GetRangesAsync("shop", unhealthyOnly: false, CancellationToken);
+    private async Task<IReadOnlyList<RangeStatus>> RangesAsync() =>
+        await _cluster.View(0).GetRangesAsync("shop", unhealthyOnly: false, CancellationToken);
 
     /// <summary>Splits the range of a key at that key, once the last split of that range is finished.</summary>
     private async Task<RangeDescriptor> SplitAsync(string key)
@@ -206,7 +263,8 @@ public sealed class SplitRangesTests : IAsyncLifetime
                 split = await _cluster.View(0).SplitAsync(range, bytes, CancellationToken);
                 return true;
             }
-            catch (GrainDbException exception) when (exception.Failure is { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied })
+            catch (GrainDbException exception)
+                when (exception.Failure is { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied })
             {
                 return false;
             }
@@ -218,18 +276,37 @@ public sealed class SplitRangesTests : IAsyncLifetime
     private async Task AssertWholeAsync(int ranges)
     {
         for (var i = 0; i < Keys; i++)
-            Assert.Equal($"v{i}", Encoding.UTF8.GetString((await _cluster.GetAsync(i % 4, "shop", KeyOf(i))).Value.Span));
-        await _cluster.UntilAsync(async () => await RangesAsync() is var all && all.Count == ranges && all.Sum(range => range.Keys) == Keys && all.All(IsWhole));
+            Assert.Equal(
+                $"v{i}",
+                Encoding.UTF8.GetString((await _cluster.GetAsync(i % 4, "shop", KeyOf(i))).Value.Span)
+            );
+        await _cluster.UntilAsync(async () =>
+            await RangesAsync() is var all
+            && all.Count == ranges
+            && all.Sum(range => range.Keys) == Keys
+            && all.All(IsWhole)
+        );
         var hosts = Enumerable.Range(0, 4).Select(_cluster.Service<ReplicaHost>).ToList();
-        await _cluster.UntilAsync(() => Task.FromResult(hosts.All(host => host.Open.All(slot => slot.Replica?.UnfinishedSplit is null))));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(hosts.All(host => host.Open.All(slot => slot.Replica?.UnfinishedSplit is null)))
+        );
     }
 
-    private static bool IsWhole(RangeStatus range) => range.Leader is not null && range.Replicas.All(replica => replica.State == ReplicaState.Member);
+    private static bool IsWhole(RangeStatus range) =>
+        range.Leader is not null && range.Replicas.All(replica => replica.State == ReplicaState.Member);
 
     private async Task<WriteResult> WriteOnceAsync(IdempotencyStamp stamp)
     {
         var write = new KeyWrite("once"u8.ToArray(), WriteKind.Put, "1"u8.ToArray(), "text/plain", default, null);
-        var result = await _cluster.Keys(0).WriteAsync("shop", write, new WriteOptions(WriteLevel.Quorum, stamp), GrainDbCluster.Timeout, CancellationToken);
+        var result = await _cluster
+            .Keys(0)
+            .WriteAsync(
+                "shop",
+                write,
+                new WriteOptions(WriteLevel.Quorum, stamp),
+                GrainDbCluster.Timeout,
+                CancellationToken
+            );
         Assert.Null(result.Failure);
         return result;
     }

@@ -14,25 +14,48 @@ public sealed class EventualRegionTests
 {
     private const int Keys = 10;
 
-    private static readonly (string Name, string Policy)[] Keyspaces = [("carts", "siblings"), ("notes", "lww"), ("hits", "crdt:counter")];
+    private static readonly (string Name, string Policy)[] Keyspaces =
+    [
+        ("carts", "siblings"),
+        ("notes", "lww"),
+        ("hits", "crdt:counter"),
+    ];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Two_regions_write_the_same_keys_during_a_cut_and_nothing_is_lost()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us", "ap"], Nodes = 1, Patience = Hanging.Limit });
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us", "ap"],
+                Nodes = 1,
+                Patience = Hanging.Limit,
+            }
+        );
         var (eu, us, ap) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         foreach (var node in cluster.Nodes)
             node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         foreach (var (name, policy) in Keyspaces)
-            await SendAsync(eu, HttpMethod.Put, $"/v1/keyspaces/{name}", $$"""{"family":"eventual","conflict":"{{policy}}","partitions":2,"regions":["eu","us"]}""");
+            await SendAsync(
+                eu,
+                HttpMethod.Put,
+                $"/v1/keyspaces/{name}",
+                $$"""{"family":"eventual","conflict":"{{policy}}","partitions":2,"regions":["eu","us"]}"""
+            );
         await cluster.RefreshViewsAsync();
 
         await SendAsync(eu, HttpMethod.Put, "/v1/kv/carts/gone?consistency=each", "1");
         var local = await SendAsync(us, HttpMethod.Get, "/v1/kv/carts/gone?explain=true");
-        Assert.Equal(("local", true), (local.GetProperty("level").GetString(), local.GetProperty("found").GetBoolean()));
-        Assert.Equal("us1", Assert.Single(local.GetProperty("replicas").EnumerateArray()).GetProperty("node").GetString());
+        Assert.Equal(
+            ("local", true),
+            (local.GetProperty("level").GetString(), local.GetProperty("found").GetBoolean())
+        );
+        Assert.Equal(
+            "us1",
+            Assert.Single(local.GetProperty("replicas").EnumerateArray()).GetProperty("node").GetString()
+        );
 
         await cluster.CutRegionAsync("us");
         await WriteAsync(eu);
@@ -45,11 +68,28 @@ public sealed class EventualRegionTests
         Assert.Equal(Keys, await IncrementAsync(us, "us-0"));
         Assert.Equal(Keys + 1, await IncrementAsync(us, "after-the-restart"));
         Assert.Equal(Keys + 1, await IncrementAsync(ap, "from-afar"));
-        var batch = await SendAsync(us, HttpMethod.Post, "/v1/batch", """{"ops":[{"get":{"keyspace":"carts","key":"k0"}}]}""");
+        var batch = await SendAsync(
+            us,
+            HttpMethod.Post,
+            "/v1/batch",
+            """{"ops":[{"get":{"keyspace":"carts","key":"k0"}}]}"""
+        );
         Assert.Equal(200, batch.GetProperty("results")[0].GetProperty("status").GetInt32());
-        foreach (var (method, level) in new[] { (HttpMethod.Put, "each"), (HttpMethod.Get, "quorum"), (HttpMethod.Delete, "all") })
+        foreach (
+            var (method, level) in new[]
+            {
+                (HttpMethod.Put, "each"),
+                (HttpMethod.Get, "quorum"),
+                (HttpMethod.Delete, "all"),
+            }
+        )
         {
-            var refusal = await SendAsync(us, method, $"/v1/kv/carts/k0?consistency={level}", expected: HttpStatusCode.ServiceUnavailable);
+            var refusal = await SendAsync(
+                us,
+                method,
+                $"/v1/kv/carts/k0?consistency={level}",
+                expected: HttpStatusCode.ServiceUnavailable
+            );
             Assert.Equal("region_unreachable", refusal.GetProperty("code").GetString());
         }
 
@@ -64,10 +104,22 @@ public sealed class EventualRegionTests
     public async Task A_region_that_counts_as_lost_and_is_taken_out_hands_over_what_it_wrote()
     {
         const int Many = 1000;
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us", "ap"], Nodes = 3, Patience = Hanging.Limit });
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us", "ap"],
+                Nodes = 3,
+                Patience = Hanging.Limit,
+            }
+        );
         var (eu, us, ap) = (0, 3, 6);
         var meta = cluster.Nodes[eu].Services.GetRequiredService<MetaCache>();
-        await SendAsync(cluster.Nodes[eu], HttpMethod.Put, "/v1/keyspaces/carts", """{"family":"eventual","regions":["eu","us","ap"]}""");
+        await SendAsync(
+            cluster.Nodes[eu],
+            HttpMethod.Put,
+            "/v1/keyspaces/carts",
+            """{"family":"eventual","regions":["eu","us","ap"]}"""
+        );
         await cluster.RefreshViewsAsync();
         var client = new EventualClient(cluster, "carts");
 
@@ -96,13 +148,21 @@ public sealed class EventualRegionTests
         await CheckAsync(us, Many / 10, "eu", "us", "us alone");
 
         Task UntilReplicasAsync(int replicas) =>
-            cluster.UntilAsync(() => Task.FromResult(meta.Current!.FindKeyspace("carts")!.Ranges.All(range => range.Replicas.Length == replicas)));
+            cluster.UntilAsync(() =>
+                Task.FromResult(
+                    meta.Current!.FindKeyspace("carts")!.Ranges.All(range => range.Replicas.Length == replicas)
+                )
+            );
 
         Task PutAsync(int first, int keys, string value) =>
-            Parallel.ForAsync(0, keys, Token, async (key, _) => Assert.Null((await client.PutAsync(first + (key % 3), $"k{key}", value, EventualLevel.Local)).Failure));
+            Parallel.ForAsync(0, keys, Token, async (key, _) =>
+                Assert.Null((await client.PutAsync(first + (key % 3), $"k{key}", value, EventualLevel.Local)).Failure)
+            );
 
         Task CheckAsync(int first, int keys, params string[] values) =>
-            Parallel.ForAsync(0, keys, Token, async (key, _) => Assert.Equal(values, await client.ValuesAsync(first + (key % 3), $"k{key}", EventualLevel.Local)));
+            Parallel.ForAsync(0, keys, Token, async (key, _) =>
+                Assert.Equal(values, await client.ValuesAsync(first + (key % 3), $"k{key}", EventualLevel.Local))
+            );
     }
 
     private static async Task WriteAsync(ClusterNode node)
@@ -117,33 +177,68 @@ public sealed class EventualRegionTests
 
     private static async Task CheckAgreedAsync(ClusterNode node)
     {
-        var conflicts = (await SendAsync(node, HttpMethod.Get, "/v1/conflicts?keyspace=notes")).GetProperty("conflicts").EnumerateArray().ToList();
+        var conflicts = (await SendAsync(node, HttpMethod.Get, "/v1/conflicts?keyspace=notes"))
+            .GetProperty("conflicts")
+            .EnumerateArray()
+            .ToList();
         for (var key = 0; key < Keys; key++)
         {
-            var cart = await SendAsync(node, HttpMethod.Get, $"/v1/kv/carts/k{key}", expected: HttpStatusCode.MultipleChoices);
-            Assert.Equal(["eu", "us"], cart.GetProperty("siblings").EnumerateArray().Select(sibling => sibling.GetProperty("json").GetString()).Order(StringComparer.Ordinal));
+            var cart = await SendAsync(
+                node,
+                HttpMethod.Get,
+                $"/v1/kv/carts/k{key}",
+                expected: HttpStatusCode.MultipleChoices
+            );
+            Assert.Equal(
+                ["eu", "us"],
+                cart.GetProperty("siblings")
+                    .EnumerateArray()
+                    .Select(sibling => sibling.GetProperty("json").GetString())
+                    .Order(StringComparer.Ordinal)
+            );
 
             var winner = await SendAsync(node, HttpMethod.Get, $"/v1/kv/notes/k{key}");
-            var loser = Assert.Single(conflicts, conflict => conflict.GetProperty("key").GetString() == $"k{key}").GetProperty("losers")[0].GetProperty("json");
+            var loser = Assert
+                .Single(conflicts, conflict => conflict.GetProperty("key").GetString() == $"k{key}")
+                .GetProperty("losers")[0]
+                .GetProperty("json");
             Assert.Equal(["eu", "us"], new[] { winner.GetString(), loser.GetString() }.Order(StringComparer.Ordinal));
         }
 
-        Assert.Equal((2 * Keys) + 2, (await SendAsync(node, HttpMethod.Get, "/v1/crdt/hits/home")).GetProperty("value").GetInt32());
+        Assert.Equal(
+            (2 * Keys) + 2,
+            (await SendAsync(node, HttpMethod.Get, "/v1/crdt/hits/home")).GetProperty("value").GetInt32()
+        );
         await SendAsync(node, HttpMethod.Get, "/v1/kv/carts/gone", expected: HttpStatusCode.NotFound);
     }
 
     private static async Task<int> IncrementAsync(ClusterNode node, string idempotencyKey) =>
-        (await SendAsync(node, HttpMethod.Post, "/v1/crdt/hits/home", """{"increment":1}""", idempotencyKey)).GetProperty("value").GetInt32();
+        (await SendAsync(node, HttpMethod.Post, "/v1/crdt/hits/home", """{"increment":1}""", idempotencyKey))
+            .GetProperty("value")
+            .GetInt32();
 
     /// <summary>Sends a request that must succeed, or have the expected status.</summary>
-    private static async Task<JsonElement> SendAsync(ClusterNode node, HttpMethod method, string path, string? json = null, string? idempotencyKey = null, HttpStatusCode? expected = null)
+    private static async Task<JsonElement> SendAsync(
+        ClusterNode node,
+        HttpMethod method,
+        string path,
+        string? json = null,
+        string? idempotencyKey = null,
+        HttpStatusCode? expected = null
+    )
     {
-        using var request = new HttpRequestMessage(method, path) { Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json"),
+        };
         if (idempotencyKey is not null)
             request.Headers.Add("Idempotency-Key", idempotencyKey);
         using var answer = await node.Http.SendAsync(request, Token);
         var body = await answer.Content.ReadAsStringAsync(Token);
-        Assert.True(expected is null ? answer.IsSuccessStatusCode : answer.StatusCode == expected, $"{method} {path} at {node.Name}: {answer.StatusCode} {body}");
+        Assert.True(
+            expected is null ? answer.IsSuccessStatusCode : answer.StatusCode == expected,
+            $"{method} {path} at {node.Name}: {answer.StatusCode} {body}"
+        );
         return body.Length == 0 ? default : JsonElement.Parse(body);
     }
 }

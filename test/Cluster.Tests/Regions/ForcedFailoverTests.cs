@@ -38,7 +38,11 @@ public sealed class ForcedFailoverTests
 
         // The link is cut in the middle of transfers, and they go on inside the region.
         var cutting = Task.CompletedTask;
-        for (var (transfer, inside) = (1, 0); inside < 5; transfer++, inside += transfer > 6 && cutting.IsCompleted ? 1 : 0)
+        for (
+            var (transfer, inside) = (1, 0);
+            inside < 5;
+            transfer++, inside += transfer > 6 && cutting.IsCompleted ? 1 : 0
+        )
         {
             cutting = transfer == 5 ? Task.Run(() => cluster.CutRegionAsync("eu"), Token) : cutting;
             written.AddRange(await TransferAsync(eu, transfer));
@@ -49,31 +53,71 @@ public sealed class ForcedFailoverTests
         var upTo = TimestampOf(preview.GetProperty("acceptLossAfter").GetString()!);
         var lost = written.FindAll(write => write.Version > upTo);
         Assert.True(upTo >= keptAt && lost.Count >= 10 && preview.GetProperty("mayStillServe").GetBoolean());
-        Assert.Contains(preview.GetProperty("withoutReader").EnumerateArray(), range => range.GetProperty("keyspace").GetString() == "alone");
-        Assert.Equal(2, preview.GetProperty("keyspaces").EnumerateArray().Single(keyspace => keyspace.GetProperty("name").GetString() == "bank").GetProperty("ranges").GetInt32());
-        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(us, HttpMethod.Post, Failover, Confirmation(written[^1].Version))).StatusCode);
+        Assert.Contains(preview.GetProperty("withoutReader").EnumerateArray(), range =>
+            range.GetProperty("keyspace").GetString() == "alone"
+        );
+        Assert.Equal(
+            2,
+            preview
+                .GetProperty("keyspaces")
+                .EnumerateArray()
+                .Single(keyspace => keyspace.GetProperty("name").GetString() == "bank")
+                .GetProperty("ranges")
+                .GetInt32()
+        );
+        Assert.Equal(
+            HttpStatusCode.Conflict,
+            (await SendAsync(us, HttpMethod.Post, Failover, Confirmation(written[^1].Version))).StatusCode
+        );
 
         var operation = await ForceAsync(cluster, us, upTo);
-        Assert.Equal(operation, (await JsonAsync(us, HttpMethod.Post, Failover, Confirmation(upTo))).GetProperty("id").GetString());
+        Assert.Equal(
+            operation,
+            (await JsonAsync(us, HttpMethod.Post, Failover, Confirmation(upTo))).GetProperty("id").GetString()
+        );
         written.AddRange(await TransferAsync(eu, 100)); // nobody can tell the old home
         await AssertBalancesAsync(us, written, upTo);
 
-        // The old anchor's commit reaches the range in us through its successor, and the transaction that it never committed locks nothing.
+        // The old anchor's commit reaches the range in us through its successor, and the transaction that it never
+        // committed locks nothing.
         Assert.Equal(kept.ToString(), await UntilReadAsync(cluster, us, "/v1/kv/ledger/kept", HttpStatusCode.OK));
         await UntilReadAsync(cluster, us, "/v1/kv/ledger/never", HttpStatusCode.NotFound);
         await AssertCursorsAsync(us, early[0].Version, upTo);
-        Assert.Contains("eu1", (await JsonAsync(us, HttpMethod.Get, "/v1/conflicts?keyspace=bank")).GetProperty("missing").EnumerateArray().Select(node => node.GetString()));
+        Assert.Contains(
+            "eu1",
+            (await JsonAsync(us, HttpMethod.Get, "/v1/conflicts?keyspace=bank"))
+                .GetProperty("missing")
+                .EnumerateArray()
+                .Select(node => node.GetString())
+        );
 
         await cluster.HealAsync();
         await AssertListedAsync(cluster, us, operation, written.FindAll(write => write.Version > upTo));
         await AssertBalancesAsync(eu, written, upTo);
-        await cluster.UntilAsync(() => Task.FromResult(RangesOf(eu, "bank").All(range => range.Readers is [{ Node: "eu1" }] && range.Nodes.SequenceEqual(["us1"]))));
-        await cluster.UntilAsync(() => Task.FromResult(ViewOf(eu).Successions.All(old => eu.Services.GetRequiredService<NodeStorage>().FindReplica(old.Range.Id) is null)));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                RangesOf(eu, "bank")
+                    .All(range => range.Readers is [{ Node: "eu1" }] && range.Nodes.SequenceEqual(["us1"]))
+            )
+        );
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                ViewOf(eu)
+                    .Successions.All(old =>
+                        eu.Services.GetRequiredService<NodeStorage>().FindReplica(old.Range.Id) is null
+                    )
+            )
+        );
 
         // The list can be failed over in its turn, and the old command still names the old operation.
         await cluster.UntilAsync(() => Task.FromResult(RangesOf(us, SystemKeyspaces.Lost)[0].Readers is { Length: 2 }));
-        var replayed = $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}","leaveOut":[{{RangesOf(us, "alone")[0].Id.Value}}]}""";
-        Assert.Equal(operation, (await JsonAsync(us, HttpMethod.Post, Failover, replayed)).GetProperty("id").GetString());
+        var replayed =
+            $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}","leaveOut":"""
+            + $$"""[{{RangesOf(us, "alone")[0].Id.Value}}]}""";
+        Assert.Equal(
+            operation,
+            (await JsonAsync(us, HttpMethod.Post, Failover, replayed)).GetProperty("id").GetString()
+        );
     }
 
     [LongFact]
@@ -85,7 +129,8 @@ public sealed class ForcedFailoverTests
         await UntilReadersHaveAsync(cluster, us, written[0].Version);
         await cluster.CutRegionAsync("eu");
         written.AddRange(await TransferAsync(eu, 1));
-        await AssertBalancesAsync(eu, written, Timestamp.Max); // reads wait for the decision; without it a write is listed as undecided
+        // Reads wait for the decision; without it a write is listed as undecided.
+        await AssertBalancesAsync(eu, written, Timestamp.Max);
         foreach (var node in cluster.Nodes.Where(node => node.Region == "eu"))
             await cluster.KillAsync(node);
 
@@ -97,7 +142,9 @@ public sealed class ForcedFailoverTests
             await cluster.RestartAsync(source);
         });
 
-        Assert.All(RangesOf(us, "bank"), range => Assert.Equal(["us1", "us2"], range.Nodes.Order(StringComparer.Ordinal)));
+        Assert.All(RangesOf(us, "bank"), range =>
+            Assert.Equal(["us1", "us2"], range.Nodes.Order(StringComparer.Ordinal))
+        );
         await AssertBalancesAsync(us, written, upTo);
         await cluster.HealAsync();
         await Task.WhenAll(cluster.Nodes.Where(node => node.Region == "eu").Select(node => cluster.RestartAsync(node)));
@@ -106,60 +153,135 @@ public sealed class ForcedFailoverTests
 
     private static async Task<GrainDbCluster> StartAsync(int nodes, string readers)
     {
-        var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us", "ap"], Nodes = nodes, Patience = Hanging.Limit });
+        var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us", "ap"],
+                Nodes = nodes,
+                Patience = Hanging.Limit,
+            }
+        );
         var eu = cluster.Nodes[0];
-        await JsonAsync(eu, HttpMethod.Put, "/v1/keyspaces/bank", $$$"""{"partitioning":"range","splitKeys":["m"],"regions":{"home":"eu","readers":["{{{readers}}}"]}}""");
-        await cluster.UntilAsync(() => Task.FromResult(cluster.Nodes.All(node => ViewOf(node) is var view
-            && view.FindRange(RangeId.Meta)!.Nodes.Select(view.RegionOf).Distinct(StringComparer.Ordinal).Count() == 3
-            && view.Moves.All(move => move.IsReached)
-            && view.FindActive("bank") is not null
-            && view.Ranges.All(range => (range.Readers?.Length ?? 0) == (range.Keyspace == "bank" ? 1 : range.Id != RangeId.Meta && view.FindKeyspace(range.Keyspace)!.Keyspace.IsSystem ? 2 : 0)))));
+        await JsonAsync(
+            eu,
+            HttpMethod.Put,
+            "/v1/keyspaces/bank",
+            $$$"""{"partitioning":"range","splitKeys":["m"],"regions":{"home":"eu","readers":["{{{readers}}}"]}}"""
+        );
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                cluster.Nodes.All(node =>
+                    ViewOf(node) is var view
+                    && view.FindRange(RangeId.Meta)!
+                        .Nodes.Select(view.RegionOf)
+                        .Distinct(StringComparer.Ordinal)
+                        .Count() == 3
+                    && view.Moves.All(move => move.IsReached)
+                    && view.FindActive("bank") is not null
+                    && view.Ranges.All(range =>
+                        (range.Readers?.Length ?? 0)
+                        == (
+                            range.Keyspace == "bank" ? 1
+                            : range.Id != RangeId.Meta && view.FindKeyspace(range.Keyspace)!.Keyspace.IsSystem ? 2
+                            : 0
+                        )
+                    )
+                )
+            )
+        );
         return cluster;
     }
 
     private static MetaSnapshot ViewOf(ClusterNode node) => node.Services.GetRequiredService<MetaCache>().Current!;
 
-    private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node, string keyspace) => ViewOf(node).FindKeyspace(keyspace)!.Ranges;
+    private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node, string keyspace) =>
+        ViewOf(node).FindKeyspace(keyspace)!.Ranges;
 
-    private static Timestamp TimestampOf(string text) => new(ulong.Parse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
+    private static Timestamp TimestampOf(string text) =>
+        new(ulong.Parse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
 
-    private static string Confirmation(Timestamp upTo) => $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}"}""";
+    private static string Confirmation(Timestamp upTo) =>
+        $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}"}""";
 
-    private static Task UntilReadersHaveAsync(GrainDbCluster cluster, ClusterNode asked, Timestamp version) => cluster.UntilAsync(() => Task.FromResult(ViewOf(asked).Ranges.All(range =>
-        (range.Readers ?? []).All(reader =>
-            cluster.Nodes.Single(node => node.Name == reader.Node).Services.GetRequiredService<ReplicaHost>().FindOpen(range.Id)?.Applier.NewestSnapshot >= version))));
+    private static Task UntilReadersHaveAsync(GrainDbCluster cluster, ClusterNode asked, Timestamp version) =>
+        cluster.UntilAsync(() =>
+            Task.FromResult(
+                ViewOf(asked)
+                    .Ranges.All(range =>
+                        (range.Readers ?? []).All(reader =>
+                            cluster
+                                .Nodes.Single(node => node.Name == reader.Node)
+                                .Services.GetRequiredService<ReplicaHost>()
+                                .FindOpen(range.Id)
+                                ?.Applier.NewestSnapshot >= version
+                        )
+                    )
+            )
+        );
 
     /// <summary>Moves money from one range of the bank to the other.</summary>
     private static async Task<List<Write>> TransferAsync(ClusterNode node, int number)
     {
         var (from, to) = (Accounts[number % 2], Accounts[2 + (number / 2 % 2)]);
-        TransactWrite Add(string account, long amount) => new("bank", new(Encoding.UTF8.GetBytes(account), WriteKind.Put, default, "", WriteCondition.None, null), amount);
+        TransactWrite Add(string account, long amount) =>
+            new(
+                "bank",
+                new(Encoding.UTF8.GetBytes(account), WriteKind.Put, default, "", WriteCondition.None, null),
+                amount
+            );
         var request = new TransactRequest { Writes = [Add(from, -number - 1), Add(to, number + 1)] };
-        var result = await node.Services.GetRequiredService<ITransactionStore>().TransactAsync(request, Hanging.Limit, Token);
+        var result = await node
+            .Services.GetRequiredService<ITransactionStore>()
+            .TransactAsync(request, Hanging.Limit, Token);
         Assert.Null(result.Failure);
         return [new(from, result.CommitTimestamp, -number - 1), new(to, result.CommitTimestamp, number + 1)];
     }
 
-    /// <summary>Prepares a write in us whose anchor is in eu, as a coordinator does that hangs before it sends the decision.</summary>
-    private static async Task<(TransactionId Id, Timestamp At)> PrepareAsync(ClusterNode us, string key, bool commitsAtHome)
+    /// <summary>
+    /// Prepares a write in us whose anchor is in eu, as a coordinator does that hangs before it sends the decision.
+    /// </summary>
+    private static async Task<(TransactionId Id, Timestamp At)> PrepareAsync(
+        ClusterNode us,
+        string key,
+        bool commitsAtHome
+    )
     {
         var ranges = us.Services.GetRequiredService<ITransactionRanges>();
         var id = new TransactionId(us.Services.GetRequiredService<Engine.Time.HybridLogicalClock>().Now(), 1);
         var (anchor, other) = (RangesOf(us, "bank")[0].Id, RangesOf(us, "ledger")[0].Id);
-        TransactionWork Work(string keyspace) => new()
-        {
-            Transaction = id,
-            ReadTimestamp = id.Began,
-            Deadline = TransactionDeadline.Of(id),
-            Generation = 1,
-            Writes = [new(ViewOf(us).FindKeyspace(keyspace)!.RoutingKeyOf(Encoding.UTF8.GetBytes(key)), WriteKind.Put, Encoding.UTF8.GetBytes(id.ToString()), "", default, null)],
-        };
+        TransactionWork Work(string keyspace) =>
+            new()
+            {
+                Transaction = id,
+                ReadTimestamp = id.Began,
+                Deadline = TransactionDeadline.Of(id),
+                Generation = 1,
+                Writes =
+                [
+                    new(
+                        ViewOf(us).FindKeyspace(keyspace)!.RoutingKeyOf(Encoding.UTF8.GetBytes(key)),
+                        WriteKind.Put,
+                        Encoding.UTF8.GetBytes(id.ToString()),
+                        "",
+                        default,
+                        null
+                    ),
+                ],
+            };
         us.Services.GetRequiredService<RunningCommits>().Add(id); // else recovery aborts it before the cut
-        var prepared = await ranges.PrepareAsync(other, new RangePrepare(Work("ledger"), [anchor, other]), Hanging.Limit);
+        var prepared = await ranges.PrepareAsync(
+            other,
+            new RangePrepare(Work("ledger"), [anchor, other]),
+            Hanging.Limit
+        );
         Assert.Null(prepared.Failure);
         if (!commitsAtHome)
             return (id, prepared.PrepareTimestamp);
-        var commit = await ranges.CommitAsync(anchor, new RangeCommit(Work("bank"), [other], prepared.PrepareTimestamp), Hanging.Limit);
+        var commit = await ranges.CommitAsync(
+            anchor,
+            new RangeCommit(Work("bank"), [other], prepared.PrepareTimestamp),
+            Hanging.Limit
+        );
         Assert.Null(commit.Failure);
         return (id, commit.CommitTimestamp);
     }
@@ -167,16 +289,25 @@ public sealed class ForcedFailoverTests
     /// <summary>Waits for the meta range's election.</summary>
     private static async Task<JsonElement> PreviewAsync(GrainDbCluster cluster, ClusterNode us)
     {
-        await cluster.UntilAsync(() => us.Services.GetRequiredService<MetaCache>().TryRefreshAsync(Hanging.Limit, Token));
+        await cluster.UntilAsync(() =>
+            us.Services.GetRequiredService<MetaCache>().TryRefreshAsync(Hanging.Limit, Token)
+        );
         return await JsonAsync(us, HttpMethod.Post, Failover, """{"mode":"forced","to":"us"}""");
     }
 
-    private static async Task<string> ForceAsync(GrainDbCluster cluster, ClusterNode us, Timestamp upTo, Func<Task>? meanwhile = null)
+    private static async Task<string> ForceAsync(
+        GrainDbCluster cluster,
+        ClusterNode us,
+        Timestamp upTo,
+        Func<Task>? meanwhile = null
+    )
     {
         var id = (await JsonAsync(us, HttpMethod.Post, Failover, Confirmation(upTo))).GetProperty("id").GetString()!;
         await (meanwhile?.Invoke() ?? Task.CompletedTask);
-        await cluster.UntilAsync(async () => await SendAsync(us, HttpMethod.Get, $"/v1/operations/{id}") is { IsSuccessStatusCode: true } answer
-            && (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("state").GetString() == "done");
+        await cluster.UntilAsync(async () =>
+            await SendAsync(us, HttpMethod.Get, $"/v1/operations/{id}") is { IsSuccessStatusCode: true } answer
+            && (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("state").GetString() == "done"
+        );
         return id;
     }
 
@@ -186,74 +317,141 @@ public sealed class ForcedFailoverTests
         foreach (var account in written.Select(write => write.Account).Distinct(StringComparer.Ordinal))
         {
             using var read = await SendAsync(node, HttpMethod.Get, $"/v1/kv/bank/{account}");
-            var balance = read.StatusCode == HttpStatusCode.NotFound ? "0" : await read.Content.ReadAsStringAsync(Token);
+            var balance =
+                read.StatusCode == HttpStatusCode.NotFound ? "0" : await read.Content.ReadAsStringAsync(Token);
             Assert.Equal((account, BalanceOf(written, account, upTo)), (account, balance));
         }
     }
 
     private static string BalanceOf(List<Write> written, string account, Timestamp at) =>
-        written.Where(write => write.Account == account && write.Version <= at).Sum(write => write.Amount).ToString(CultureInfo.InvariantCulture);
+        written
+            .Where(write => write.Account == account && write.Version <= at)
+            .Sum(write => write.Amount)
+            .ToString(CultureInfo.InvariantCulture);
 
     private static async Task AssertCursorsAsync(ClusterNode us, Timestamp kept, Timestamp upTo)
     {
         var before = ViewOf(us).Successions.Single(old => old.Range is { Keyspace: "bank", Start: [] }).Range.Id.Value;
         async Task<ErrorCode?> OpenAsync(Timestamp at)
         {
-            var opened = await us.Services.GetRequiredService<IChangeFeed>().OpenAsync(new("bank", default, new FeedPosition(at, 0, before), IsConnected: false), Hanging.Limit, Token);
+            var opened = await us
+                .Services.GetRequiredService<IChangeFeed>()
+                .OpenAsync(
+                    new("bank", default, new FeedPosition(at, 0, before), IsConnected: false),
+                    Hanging.Limit,
+                    Token
+                );
             await (opened.Stream?.DisposeAsync() ?? ValueTask.CompletedTask);
             return opened.Failure?.Code;
         }
 
         Assert.Null(await OpenAsync(upTo));
         Assert.Equal(ErrorCode.CursorCompacted, await OpenAsync(upTo.Next));
-        Assert.Equal(2, (await JsonAsync(us, HttpMethod.Get, $"/v1/kv/bank?asOf={kept}")).GetProperty("items").GetArrayLength());
-        Assert.Equal(HttpStatusCode.Gone, (await SendAsync(us, HttpMethod.Get, $"/v1/kv/bank?asOf={upTo.Next}")).StatusCode);
+        Assert.Equal(
+            2,
+            (await JsonAsync(us, HttpMethod.Get, $"/v1/kv/bank?asOf={kept}")).GetProperty("items").GetArrayLength()
+        );
+        Assert.Equal(
+            HttpStatusCode.Gone,
+            (await SendAsync(us, HttpMethod.Get, $"/v1/kv/bank?asOf={upTo.Next}")).StatusCode
+        );
     }
 
-    private static async Task AssertListedAsync(GrainDbCluster cluster, ClusterNode us, string operation, List<Write> lost)
+    private static async Task AssertListedAsync(
+        GrainDbCluster cluster,
+        ClusterNode us,
+        string operation,
+        List<Write> lost
+    )
     {
-        await cluster.UntilAsync(async () => await SendAsync(us, HttpMethod.Get, "/v1/conflicts?keyspace=bank") is { IsSuccessStatusCode: true } answer
-            && (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("missing").GetArrayLength() == 0);
+        await cluster.UntilAsync(async () =>
+            await SendAsync(us, HttpMethod.Get, "/v1/conflicts?keyspace=bank") is { IsSuccessStatusCode: true } answer
+            && (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("missing").GetArrayLength() == 0
+        );
         var listed = new List<(string, string, string)>();
-        for (var query = ""; query is not null;)
+        for (var query = ""; query is not null; )
         {
             var page = await JsonAsync(us, HttpMethod.Get, $"/v1/conflicts?keyspace=bank&limit=3{query}");
-            foreach (var conflict in page.GetProperty("conflicts").EnumerateArray().Where(conflict => !conflict.GetProperty("losers")[0].TryGetProperty("undecided", out _)))
+            foreach (
+                var conflict in page.GetProperty("conflicts")
+                    .EnumerateArray()
+                    .Where(conflict => !conflict.GetProperty("losers")[0].TryGetProperty("undecided", out _))
+            )
             {
                 var loser = conflict.GetProperty("losers")[0];
                 Assert.Equal(operation, conflict.GetProperty("failover").GetString());
-                listed.Add((conflict.GetProperty("key").GetString()!, loser.GetProperty("version").GetString()!, loser.GetProperty("value").GetString()!));
+                listed.Add(
+                    (
+                        conflict.GetProperty("key").GetString()!,
+                        loser.GetProperty("version").GetString()!,
+                        loser.GetProperty("value").GetString()!
+                    )
+                );
             }
 
             query = page.TryGetProperty("cursor", out var cursor) ? $"&cursor={cursor}" : null;
         }
 
         Assert.NotEmpty(lost);
-        Assert.Equal(lost.Select(write => (write.Account, write.Version.ToString())).Order(), listed.Select(write => (write.Item1, write.Item2)).Order());
-        var kept = await Task.WhenAll(lost.Select(write => write.Account).Distinct(StringComparer.Ordinal).Select(async account =>
-            await SendAsync(us, HttpMethod.Get, $"/v1/kv/bank/{account}") is { IsSuccessStatusCode: true } read
-                ? new Write(account, Timestamp.Zero, long.Parse(await read.Content.ReadAsStringAsync(Token), CultureInfo.InvariantCulture))
-                : new Write(account, Timestamp.Zero, 0)));
-        Assert.All(listed, write => Assert.Equal(BalanceOf([.. kept, .. lost], write.Item1, TimestampOf(write.Item2)), write.Item3));
+        Assert.Equal(
+            lost.Select(write => (write.Account, write.Version.ToString())).Order(),
+            listed.Select(write => (write.Item1, write.Item2)).Order()
+        );
+        var kept = await Task.WhenAll(
+            lost.Select(write => write.Account)
+                .Distinct(StringComparer.Ordinal)
+                .Select(async account =>
+                    await SendAsync(us, HttpMethod.Get, $"/v1/kv/bank/{account}") is { IsSuccessStatusCode: true } read
+                        ? new Write(
+                            account,
+                            Timestamp.Zero,
+                            long.Parse(await read.Content.ReadAsStringAsync(Token), CultureInfo.InvariantCulture)
+                        )
+                        : new Write(account, Timestamp.Zero, 0)
+                )
+        );
+        Assert.All(listed, write =>
+            Assert.Equal(BalanceOf([.. kept, .. lost], write.Item1, TimestampOf(write.Item2)), write.Item3)
+        );
     }
 
     /// <summary>A read of a locked key fails after some seconds, so it is repeated until the key is free.</summary>
-    private static async Task<string> UntilReadAsync(GrainDbCluster cluster, ClusterNode node, string path, HttpStatusCode expected)
+    private static async Task<string> UntilReadAsync(
+        GrainDbCluster cluster,
+        ClusterNode node,
+        string path,
+        HttpStatusCode expected
+    )
     {
         HttpResponseMessage? read = null;
-        await cluster.UntilAsync(async () => (read = await SendAsync(node, HttpMethod.Get, path)).StatusCode != HttpStatusCode.ServiceUnavailable);
+        await cluster.UntilAsync(async () =>
+            (read = await SendAsync(node, HttpMethod.Get, path)).StatusCode != HttpStatusCode.ServiceUnavailable
+        );
         Assert.Equal(expected, read!.StatusCode);
         return await read.Content.ReadAsStringAsync(Token);
     }
 
-    private static async Task<HttpResponseMessage> SendAsync(ClusterNode node, HttpMethod method, string path, string? body = null)
+    private static async Task<HttpResponseMessage> SendAsync(
+        ClusterNode node,
+        HttpMethod method,
+        string path,
+        string? body = null
+    )
     {
-        using var request = new HttpRequestMessage(method, path) { Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json"),
+        };
         request.Headers.Add("GrainDb-Timeout", "60s");
         return await node.Http.SendAsync(request, Token);
     }
 
-    private static async Task<JsonElement> JsonAsync(ClusterNode node, HttpMethod method, string path, string? body = null)
+    private static async Task<JsonElement> JsonAsync(
+        ClusterNode node,
+        HttpMethod method,
+        string path,
+        string? body = null
+    )
     {
         using var answer = await SendAsync(node, method, path, body);
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Token));

@@ -16,7 +16,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Regions;
 
-/// <summary>Keyspace <c>shop</c> has range 1 in eu with a reader in ap, and range 2 in us. Range 3 of <c>alone</c> is in eu without a reader, and range 4 survives a region.</summary>
+/// <summary>
+/// Keyspace <c>shop</c> has range 1 in eu with a reader in ap, and range 2 in us. Range 3 of <c>alone</c> is in eu
+/// without a reader, and range 4 survives a region.
+/// </summary>
 public sealed class ForcedPlanTests
 {
     private static readonly FailoverRequest Request = new("eu", "us", Keyspace: null);
@@ -29,11 +32,32 @@ public sealed class ForcedPlanTests
     public ForcedPlanTests()
     {
         _upTo = _node.Clock.Now();
-        var regions = new KeyspaceRegions { Home = "eu", Readers = ["ap"], Rules = [new("us/", "us") { Readers = ["eu"] }] };
+        var regions = new KeyspaceRegions
+        {
+            Home = "eu",
+            Readers = ["ap"],
+            Rules = [new("us/", "us") { Readers = ["eu"] }],
+        };
         Apply([
             MetaChange.Put(MetaRows.CatalogKey, new CatalogRow(Guid.Empty, 5, 1) { Regions = ["eu", "us", "ap"] }),
-            .. Nodes.Select(name => MetaChange.Put(MetaRows.NodeKey(name), new NodeRow(name, Guid.Empty, name[..2], 1, NodeState.Active, null) { RecordFormat = NodeRow.KnowsRegions })),
-            MetaChange.Put(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 2, Regions = regions }, KeyspaceState.Active),
+            .. Nodes.Select(name =>
+                MetaChange.Put(
+                    MetaRows.NodeKey(name),
+                    new NodeRow(name, Guid.Empty, name[..2], 1, NodeState.Active, null)
+                    {
+                        RecordFormat = NodeRow.KnowsRegions,
+                    }
+                )
+            ),
+            MetaChange.Put(
+                new KeyspaceDescriptor
+                {
+                    Name = "shop",
+                    ReplicationFactor = 2,
+                    Regions = regions,
+                },
+                KeyspaceState.Active
+            ),
             MetaChange.Put(new KeyspaceDescriptor { Name = "alone" }, KeyspaceState.Active),
             MetaChange.Put(new KeyspaceDescriptor { Name = "wide" }, KeyspaceState.Active),
             Put(new(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, On("eu1", "us1", "ap1"))),
@@ -44,7 +68,15 @@ public sealed class ForcedPlanTests
         ]);
     }
 
-    private MetaSnapshot View => MetaSnapshot.FromRows(_rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Value)));
+    private MetaSnapshot View =>
+        MetaSnapshot.FromRows(
+            _rows.Select(row => new ScanItem(
+                MetaRows.Bytes(row.Key),
+                new Timestamp(1),
+                MetaRows.ContentType,
+                row.Value
+            ))
+        );
 
     [Fact]
     public void A_switch_replaces_the_ranges_that_have_a_reader_and_turns_the_old_home_into_a_reader()
@@ -58,9 +90,15 @@ public sealed class ForcedPlanTests
         Assert.Equal([5L, 2L], shop.Ranges.Select(range => range.Id.Value));
         Assert.Equal(("ap1", 3L), (view.FindHeir(new(1))!.Nodes.Single(), view.FindHeir(new(3))!.Id.Value));
         Assert.Equal(["us2", "us3"], view.FindMove(new(5))!.Target.Order(StringComparer.Ordinal));
-        Assert.Equal(["us: ap eu", "us: eu"], shop.Ranges.Select(view.RuleOf).Select(rule => $"{rule!.Home}: {string.Join(' ', rule.Readers)}"));
+        Assert.Equal(
+            ["us: ap eu", "us: eu"],
+            shop.Ranges.Select(view.RuleOf).Select(rule => $"{rule!.Home}: {string.Join(' ', rule.Readers)}")
+        );
         Assert.Equal(["eu1", "eu2", "ap1"], Assert.Single(shop.Failovers).Unlisted);
-        Assert.Equal((shop.Failovers[0].SwitchedAt, Timestamp.Zero), (shop.Keyspace.FailedOverAt, view.FindKeyspace("alone")!.Keyspace.FailedOverAt));
+        Assert.Equal(
+            (shop.Failovers[0].SwitchedAt, Timestamp.Zero),
+            (shop.Keyspace.FailedOverAt, view.FindKeyspace("alone")!.Keyspace.FailedOverAt)
+        );
     }
 
     [Fact]
@@ -103,7 +141,17 @@ public sealed class ForcedPlanTests
     [Fact]
     public void A_node_outside_the_old_home_must_act_on_a_failover_too()
     {
-        var fence = new FailoverFence(new NodeOptions { Name = "ap1", Region = "ap", DataDirectory = "", BootstrapNodes = ["ap1"] }, _node.Cache, _node.Clock);
+        var fence = new FailoverFence(
+            new NodeOptions
+            {
+                Name = "ap1",
+                Region = "ap",
+                DataDirectory = "",
+                BootstrapNodes = ["ap1"],
+            },
+            _node.Cache,
+            _node.Clock
+        );
         Switch();
         Assert.Equal("f1", fence.FindUnanswered(View)?.Id);
     }
@@ -112,13 +160,22 @@ public sealed class ForcedPlanTests
     public void A_region_with_most_voters_of_the_meta_range_is_not_failed_over()
     {
         Apply([Put(new(RangeId.Meta, SystemKeyspaces.Meta, [], null, 1, On("eu1", "eu2", "us1")))]);
-        Assert.Contains("witness", Assert.Throws<GrainDbException>(() => new ForcedPlan(View, Request)).Failure.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "witness",
+            Assert.Throws<GrainDbException>(() => new ForcedPlan(View, Request)).Failure.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void A_range_in_a_split_has_no_source()
     {
-        Apply([MetaChange.Put(MetaRows.SplitKey(new(1)), new SplitRow(new(1), new(new(9), "shop", [1], "us/"u8.ToArray(), 1, On("eu1")), 1))]);
+        Apply([
+            MetaChange.Put(
+                MetaRows.SplitKey(new(1)),
+                new SplitRow(new(1), new(new(9), "shop", [1], "us/"u8.ToArray(), 1, On("eu1")), 1)
+            ),
+        ]);
         Assert.Empty(new ForcedPlan(View, Request).Readers);
     }
 
@@ -150,28 +207,58 @@ public sealed class ForcedPlanTests
 
         Assert.Equal(ErrorCode.TransactionConflict, fence.WhyOutdated(View, new TransactionId(before, 1))?.Code);
         Assert.Null(fence.WhyOutdated(View, new TransactionId(_node.Clock.Now(), 1)));
-        Assert.Null(FenceOfOldHome().WhyOutdated(View, new TransactionId(before, 1))); // a node that never had the old view
+        // A node that never had the old view.
+        Assert.Null(FenceOfOldHome().WhyOutdated(View, new TransactionId(before, 1)));
 
         var view = View;
         Timestamp[] snapshots = [_upTo, _upTo.Next, before, _node.Clock.Now()];
-        Assert.Equal([false, true, true, false], snapshots.Select(asOf => fence.WhyLost(view, view.FindKeyspace("shop")!, asOf) is not null));
-        Assert.Equal([false, true, true, true], snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 1)) is not null));
-        Assert.Equal([false, true, false, false], snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null));
+        Assert.Equal(
+            [false, true, true, false],
+            snapshots.Select(asOf => fence.WhyLost(view, view.FindKeyspace("shop")!, asOf) is not null)
+        );
+        Assert.Equal(
+            [false, true, true, true],
+            snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 1)) is not null)
+        );
+        Assert.Equal(
+            [false, true, false, false],
+            snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null)
+        );
         Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, ChangeFeed.IncarnationOf(shop))));
     }
 
-    private static ReplicaDescriptor[] On(params string[] nodes) => Array.ConvertAll(nodes, node => new ReplicaDescriptor(node, Guid.NewGuid()));
+    private static ReplicaDescriptor[] On(params string[] nodes) =>
+        Array.ConvertAll(nodes, node => new ReplicaDescriptor(node, Guid.NewGuid()));
 
     private static MetaChange Put(RangeDescriptor range) => MetaChange.Put(MetaRows.RangeKey(range.Id), range);
 
-    private FailoverFence FenceOfOldHome() => new(new NodeOptions { Name = "eu1", Region = "eu", DataDirectory = "", BootstrapNodes = ["eu1"] }, _node.Cache, _node.Clock);
+    private FailoverFence FenceOfOldHome() =>
+        new(
+            new NodeOptions
+            {
+                Name = "eu1",
+                Region = "eu",
+                DataDirectory = "",
+                BootstrapNodes = ["eu1"],
+            },
+            _node.Cache,
+            _node.Clock
+        );
 
     /// <summary>Fails over while us1 is down.</summary>
     private void Switch()
     {
         var plan = new ForcedPlan(View, Request);
-        var sources = plan.Readers.Select(found => new ReaderSnapshots(found.Range, found.Reader, default, default, _upTo, _upTo)).ToList();
-        var (catalog, rows) = plan.Switch(new OperationRow("f1", OperationKind.Failover, null, default), sources, _upTo, _node.Clock.Now(), name => name != "us1");
+        var sources = plan
+            .Readers.Select(found => new ReaderSnapshots(found.Range, found.Reader, default, default, _upTo, _upTo))
+            .ToList();
+        var (catalog, rows) = plan.Switch(
+            new OperationRow("f1", OperationKind.Failover, null, default),
+            sources,
+            _upTo,
+            _node.Clock.Now(),
+            name => name != "us1"
+        );
         Apply([MetaChange.Put(MetaRows.CatalogKey, catalog), .. rows]);
     }
 

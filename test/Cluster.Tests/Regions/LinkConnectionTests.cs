@@ -29,8 +29,13 @@ public sealed class LinkConnectionTests
         var arrived = Channel.CreateUnbounded<(FrameKind Kind, long Call, byte[] Body)>();
         var receiver = new LinkConnection(receiving, TimeSpan.Zero, TimeProvider.System);
         var running = Task.WhenAll(
-            receiver.RunAsync((kind, call, body) => arrived.Writer.TryWrite((kind, call, body.ToArray())), () => { }, ending.Token),
-            sender.RunAsync((_, _, _) => { }, () => { }, ending.Token));
+            receiver.RunAsync(
+                (kind, call, body) => arrived.Writer.TryWrite((kind, call, body.ToArray())),
+                () => { },
+                ending.Token
+            ),
+            sender.RunAsync((_, _, _) => { }, () => { }, ending.Token)
+        );
         var frames = await arrived.Reader.ReadAllAsync(Token).Take(bodies.Length + 1).ToListAsync(Token);
         await ending.CancelAsync();
         await running;
@@ -48,7 +53,11 @@ public sealed class LinkConnectionTests
         await using var receiving = far;
         await sending.WriteAsync("GET / HTTP/1.1\r\n\r\n"u8.ToArray(), Token);
 
-        var reason = await new LinkConnection(receiving, TimeSpan.Zero, TimeProvider.System).RunAsync((_, _, _) => Assert.Fail("no frame was sent"), () => { }, Token);
+        var reason = await new LinkConnection(receiving, TimeSpan.Zero, TimeProvider.System).RunAsync(
+            (_, _, _) => Assert.Fail("no frame was sent"),
+            () => { },
+            Token
+        );
 
         Assert.Contains("more than 65536 bytes", reason, StringComparison.Ordinal);
     }
@@ -59,6 +68,9 @@ public sealed class LinkConnectionTests
         listener.Start();
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(listener.LocalEndpoint, Token);
-        return (new NetworkStream(socket, ownsSocket: true), new NetworkStream(await listener.AcceptSocketAsync(Token), ownsSocket: true));
+        return (
+            new NetworkStream(socket, ownsSocket: true),
+            new NetworkStream(await listener.AcceptSocketAsync(Token), ownsSocket: true)
+        );
     }
 }

@@ -20,31 +20,50 @@ public sealed class LinkTests
     [Fact]
     public async Task Any_region_takes_a_request_and_one_that_is_cut_off_restarts_refuses_and_comes_back()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit });
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us"],
+                Nodes = 1,
+                Patience = Hanging.Limit,
+            }
+        );
         var (eu, us) = (cluster.Nodes[0], cluster.Nodes[1]);
         foreach (var node in cluster.Nodes)
             node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
 
-        Assert.Equal(HttpStatusCode.Created, (await us.Http.PutAsync("/v1/kv/default/k", new StringContent("1"), Token)).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.Created,
+            (await us.Http.PutAsync("/v1/kv/default/k", new StringContent("1"), Token)).StatusCode
+        );
         using var read = await us.Http.GetAsync("/v1/kv/default/k", Token);
         Assert.Equal("1", await read.Content.ReadAsStringAsync(Token));
         Assert.StartsWith("region=eu,", read.Headers.GetValues("GrainDb-Served-By").Single(), StringComparison.Ordinal);
 
         // An exception crosses the link as it is.
         var leader = us.Services.GetRequiredService<IGrainFactory>().GetGrain<IRangeLeaderGrain>("99999@eu1");
-        Assert.Equal(ErrorCode.RangeMoved, (await Assert.ThrowsAsync<GrainDbException>(() => leader.SplitAsync(null))).Failure.Code);
+        Assert.Equal(
+            ErrorCode.RangeMoved,
+            (await Assert.ThrowsAsync<GrainDbException>(() => leader.SplitAsync(null))).Failure.Code
+        );
 
         await cluster.CutRegionAsync("us");
         await cluster.KillAsync(us);
         await cluster.RestartAsync(us);
 
-        Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.PutAsync("/v1/kv/default/k", new StringContent("2"), Token)));
+        Assert.Equal(
+            "region_unreachable",
+            await CodeOfAsync(us.Http.PutAsync("/v1/kv/default/k", new StringContent("2"), Token))
+        );
         Assert.Equal("region_unreachable", await CodeOfAsync(us.Http.GetAsync("/v1/kv/unknown/k", Token)));
         Assert.Contains("\"default\"", await us.Http.ReadTextAsync("/v1/keyspaces"), StringComparison.Ordinal);
         Assert.Contains("eu1", await us.Http.ReadTextAsync("/v1/ring"), StringComparison.Ordinal);
         var far = us.Services.GetRequiredService<IGrainFactory>().GetGrain<INodeGrain>("eu1");
         Assert.True((await Assert.ThrowsAsync<PlacementUnavailableException>(far.ReportAsync)).IsRegionUnreachable);
-        Assert.Equal(HttpStatusCode.OK, (await eu.Http.PutAsync("/v1/kv/default/k", new StringContent("3"), Token)).StatusCode);
+        Assert.Equal(
+            HttpStatusCode.OK,
+            (await eu.Http.PutAsync("/v1/kv/default/k", new StringContent("3"), Token)).StatusCode
+        );
 
         await cluster.HealAsync();
         Assert.Equal("3", await us.Http.ReadTextAsync("/v1/kv/default/k"));
@@ -53,12 +72,16 @@ public sealed class LinkTests
     [LongFact]
     public async Task A_node_that_starts_in_a_cut_gets_the_catalog_that_it_missed_from_its_region()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Patience = Hanging.Limit });
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions { Regions = ["eu", "us"], Patience = Hanging.Limit }
+        );
         var (us1, us3) = (cluster.Nodes[3], cluster.Nodes[5]);
         foreach (var node in cluster.Nodes)
             node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         await cluster.KillAsync(us3);
-        (await us1.Http.PutAsJsonAsync("/v1/keyspaces/late", new { regions = new { home = "us" } }, Token)).EnsureSuccessStatusCode();
+        (
+            await us1.Http.PutAsJsonAsync("/v1/keyspaces/late", new { regions = new { home = "us" } }, Token)
+        ).EnsureSuccessStatusCode();
         (await us1.Http.PutAsync("/v1/kv/late/k", new StringContent("1"), Token)).EnsureSuccessStatusCode();
 
         await cluster.CutRegionAsync("us");
@@ -70,21 +93,34 @@ public sealed class LinkTests
     [Fact]
     public async Task A_call_that_reaches_the_wrong_region_tells_its_caller_that_the_range_has_a_live_node()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions
-        {
-            Regions = ["eu", "us"],
-            Nodes = 1,
-            Patience = Hanging.Limit,
-            ConfigureNode = silo =>
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
             {
-                silo.Services.Remove(silo.Services.Single(service => !service.IsKeyedService && service.ImplementationType == typeof(RangeHomes)));
-                silo.Services.AddSingleton<IGrainHomes>(services => new MistakenHomes(ActivatorUtilities.CreateInstance<RangeHomes>(services)));
-            },
-        });
-        var range = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(SystemKeyspaces.Default)!.Ranges[0].Id;
+                Regions = ["eu", "us"],
+                Nodes = 1,
+                Patience = Hanging.Limit,
+                ConfigureNode = silo =>
+                {
+                    silo.Services.Remove(
+                        silo.Services.Single(service =>
+                            !service.IsKeyedService && service.ImplementationType == typeof(RangeHomes)
+                        )
+                    );
+                    silo.Services.AddSingleton<IGrainHomes>(services => new MistakenHomes(
+                        ActivatorUtilities.CreateInstance<RangeHomes>(services)
+                    ));
+                },
+            }
+        );
+        var range = (await cluster.Service<MetaRequests>(0).RefreshAsync(Token))
+            .FindKeyspace(SystemKeyspaces.Default)!
+            .Ranges[0]
+            .Id;
         cluster.Nodes[0].Services.GetServices<IGrainHomes>().OfType<MistakenHomes>().Single().InUs = range;
 
-        var refusal = await Assert.ThrowsAsync<PlacementUnavailableException>(cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Value).WakeAsync);
+        var refusal = await Assert.ThrowsAsync<PlacementUnavailableException>(
+            cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Value).WakeAsync
+        );
 
         Assert.True(refusal.IsElsewhere, refusal.Message);
     }
@@ -92,15 +128,27 @@ public sealed class LinkTests
     [Fact]
     public async Task Links_that_stop_while_their_silo_is_active_close_the_connections_of_other_regions()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = 1, Patience = Hanging.Limit });
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us"],
+                Nodes = 1,
+                Patience = Hanging.Limit,
+            }
+        );
         var services = cluster.Nodes[0].Services;
-        var network = new LoopbackRegions(new Dictionary<string, string>(StringComparer.Ordinal) { ["here"] = "eu", ["there"] = "us" }, TimeSpan.Zero);
+        var network = new LoopbackRegions(
+            new Dictionary<string, string>(StringComparer.Ordinal) { ["here"] = "eu", ["there"] = "us" },
+            TimeSpan.Zero
+        );
         using var links = ActivatorUtilities.CreateInstance<RegionLinks>(services, network.Of("here"), new FarNodes());
         var lifecycle = ActivatorUtilities.CreateInstance<SiloLifecycleSubject>(services);
         links.Participate(lifecycle);
         await lifecycle.OnStart(Token);
         Task<Stream> connecting = null!;
-        await cluster.UntilAsync(async () => (await Task.WhenAny(connecting = network.Of("there").ConnectAsync("here", Token))).IsCompletedSuccessfully);
+        await cluster.UntilAsync(async () =>
+            (await Task.WhenAny(connecting = network.Of("there").ConnectAsync("here", Token))).IsCompletedSuccessfully
+        );
         await using var connection = await connecting;
         await connection.ReadExactlyAsync(new byte[1], Token); // of the hello
 

@@ -13,7 +13,10 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Cluster.Tests.Regions;
 
-/// <summary>Regions eu, us and ap with two nodes each, and a range with its voter on eu1. Lists of names are separated by spaces.</summary>
+/// <summary>
+/// Regions eu, us and ap with two nodes each, and a range with its voter on eu1. Lists of names are separated by
+/// spaces.
+/// </summary>
 public sealed class ReaderPlacementTests
 {
     private static readonly string[] Nodes = ["eu1", "eu2", "us1", "us2", "ap1", "ap2"];
@@ -34,11 +37,16 @@ public sealed class ReaderPlacementTests
     [InlineData("us", "us1 us2", "us1:draining", "-us1")]
     [InlineData("us", "us1", "us1:draining us2:down", "")]
     [InlineData("us", "us1", "us1:draining us2:draining", "-us1")]
-    public void Each_region_of_the_rule_gets_one_reader(string regions, string readers, string conditions, string step) =>
-        Assert.Equal(step, Step(Catalog("eu", regions, readers, conditions), conditions));
+    public void Each_region_of_the_rule_gets_one_reader(
+        string regions,
+        string readers,
+        string conditions,
+        string step
+    ) => Assert.Equal(step, Step(Catalog("eu", regions, readers, conditions), conditions));
 
     [Fact]
-    public void A_reader_in_the_new_home_stays_until_it_votes() => Assert.Equal("", Step(Catalog(home: "us", regions: "", readers: "us1"), conditions: ""));
+    public void A_reader_in_the_new_home_stays_until_it_votes() =>
+        Assert.Equal("", Step(Catalog(home: "us", regions: "", readers: "us1"), conditions: ""));
 
     [Theory]
     [InlineData("eu1", "", "eu1")]
@@ -48,10 +56,17 @@ public sealed class ReaderPlacementTests
     [InlineData("ap1", "", "eu1")]
     [InlineData("ap1", "eu1", "us1")]
     [InlineData("ap1", "eu1 us1", null)]
-    public void A_read_goes_to_the_own_node_then_the_own_region_then_anywhere(string asking, string down, string? nearest)
+    public void A_read_goes_to_the_own_node_then_the_own_region_then_anywhere(
+        string asking,
+        string down,
+        string? nearest
+    )
     {
         var snapshot = Catalog("eu", "us", "us1");
-        Assert.Equal(nearest, NearestReplicas.First(snapshot, snapshot.FindRange(Range)!, asking, name => !Names(down).Contains(name)));
+        Assert.Equal(
+            nearest,
+            NearestReplicas.First(snapshot, snapshot.FindRange(Range)!, asking, name => !Names(down).Contains(name))
+        );
     }
 
     [Fact]
@@ -59,41 +74,110 @@ public sealed class ReaderPlacementTests
     {
         var snapshot = Catalog("eu", "us ap", "us1 ap1");
         var upTo = Timestamp.FromParts(1000, 0);
-        var leader = new ReplicaReport { Range = Range, Replica = On("eu1").Id, Role = ReplicaRole.Leader, Applied = new Lsn(10) };
-        var reader = new ReplicaReport { Range = Range, Replica = On("us1").Id, Applied = new Lsn(7), Snapshot = upTo };
+        var leader = new ReplicaReport
+        {
+            Range = Range,
+            Replica = On("eu1").Id,
+            Role = ReplicaRole.Leader,
+            Applied = new Lsn(10),
+        };
+        var reader = new ReplicaReport
+        {
+            Range = Range,
+            Replica = On("us1").Id,
+            Applied = new Lsn(7),
+            Snapshot = upTo,
+        };
 
-        Assert.Equal([new("eu", 1, upTo, TimeSpan.FromMilliseconds(300), 3), new ReaderLag("eu", 1, default, null, null)], Lags(leader, reader));
+        Assert.Equal(
+            [new("eu", 1, upTo, TimeSpan.FromMilliseconds(300), 3), new ReaderLag("eu", 1, default, null, null)],
+            Lags(leader, reader)
+        );
         Assert.Equal(new ReaderLag("eu", 1, upTo, TimeSpan.FromMilliseconds(300), null), Lags(reader).First());
 
         IEnumerable<ReaderLag> Lags(params ReplicaReport[] reports) =>
-            new RegionStatusBuilder(snapshot, reports.ToDictionary(report => report.Replica), Timestamp.FromParts(1300, 0)).Build("us1", _ => true).SelectMany(region => region.Readers);
+            new RegionStatusBuilder(
+                snapshot,
+                reports.ToDictionary(report => report.Replica),
+                Timestamp.FromParts(1300, 0)
+            )
+                .Build("us1", _ => true)
+                .SelectMany(region => region.Readers);
     }
 
     private static string Step(MetaSnapshot snapshot, string conditions)
     {
         bool Is(string node, string condition) => Names(conditions).Contains($"{node}:{condition}");
-        ReaderState StateOf(string node) => Is(node, "wiped") ? ReaderState.Lost : Is(node, "behind") ? ReaderState.Behind : ReaderState.Following;
-        var step = new ReaderPlacement(snapshot, snapshot.FindRange(Range)!, node => !Is(node, "down") && !Is(node, "lost"), id => StateOf(Nodes.Single(node => On(node).Id == id))).Next();
-        return string.Join(' ', step.Add.Select(node => $"+{node}").Concat(step.Remove.Select(reader => $"-{reader.Node}")));
+        ReaderState StateOf(string node) =>
+            Is(node, "wiped") ? ReaderState.Lost
+            : Is(node, "behind") ? ReaderState.Behind
+            : ReaderState.Following;
+        var step = new ReaderPlacement(
+            snapshot,
+            snapshot.FindRange(Range)!,
+            node => !Is(node, "down") && !Is(node, "lost"),
+            id => StateOf(Nodes.Single(node => On(node).Id == id))
+        ).Next();
+        return string.Join(
+            ' ',
+            step.Add.Select(node => $"+{node}").Concat(step.Remove.Select(reader => $"-{reader.Node}"))
+        );
     }
 
     private static MetaSnapshot Catalog(string home, string regions, string readers, string conditions = "")
     {
         bool Is(string node, string condition) => Names(conditions).Contains($"{node}:{condition}");
-        var keyspace = new KeyspaceDescriptor { Name = "shop", Regions = new KeyspaceRegions { Home = home, Readers = Names(regions) } };
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "shop",
+            Regions = new KeyspaceRegions { Home = home, Readers = Names(regions) },
+        };
         (string Key, byte[] Row)[] rows =
         [
-            (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.NewGuid(), 2, 1) { Regions = ["eu", "us", "ap"] })),
-            (MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = [.. Nodes.Where(node => Is(node, "lost"))] })),
+            (
+                MetaRows.CatalogKey,
+                MetaRows.Encode(new CatalogRow(Guid.NewGuid(), 2, 1) { Regions = ["eu", "us", "ap"] })
+            ),
+            (
+                MetaRows.BalancerKey,
+                MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = [.. Nodes.Where(node => Is(node, "lost"))] })
+            ),
             (MetaRows.KeyspaceKey("shop"), MetaRows.Encode(new KeyspaceRow(keyspace, KeyspaceState.Active))),
-            (MetaRows.RangeKey(Range), MetaRows.Encode(new RangeDescriptor(Range, "shop", [], null, 1, [On("eu1")]) { Readers = [.. Names(readers).Select(On)] })),
-            .. Nodes.Select(node => (MetaRows.NodeKey(node), MetaRows.Encode(
-                new NodeRow(node, Guid.NewGuid(), node[..2], 1, Is(node, "draining") ? NodeState.Draining : NodeState.Active, null) { IsWitness = Is(node, "witness") }))),
+            (
+                MetaRows.RangeKey(Range),
+                MetaRows.Encode(
+                    new RangeDescriptor(Range, "shop", [], null, 1, [On("eu1")])
+                    {
+                        Readers = [.. Names(readers).Select(On)],
+                    }
+                )
+            ),
+            .. Nodes.Select(node =>
+                (
+                    MetaRows.NodeKey(node),
+                    MetaRows.Encode(
+                        new NodeRow(
+                            node,
+                            Guid.NewGuid(),
+                            node[..2],
+                            1,
+                            Is(node, "draining") ? NodeState.Draining : NodeState.Active,
+                            null
+                        )
+                        {
+                            IsWitness = Is(node, "witness"),
+                        }
+                    )
+                )
+            ),
         ];
-        return MetaSnapshot.FromRows(rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row)));
+        return MetaSnapshot.FromRows(
+            rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
+        );
     }
 
-    private static ReplicaDescriptor On(string node) => new(node, new Guid(Array.IndexOf(Nodes, node) + 1, 0, 0, new byte[8]));
+    private static ReplicaDescriptor On(string node) =>
+        new(node, new Guid(Array.IndexOf(Nodes, node) + 1, 0, 0, new byte[8]));
 
     private static string[] Names(string list) => list.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -16,7 +16,8 @@ namespace GrainDb.Cluster.Tests.Regions;
 public sealed class ReadersTests
 {
     private const string ForADay = "bounded;max-staleness-ms=86400000";
-    private const string HomeAndReader = """{"partitioning":"range","splitKeys":["m"],"regions":{"home":"eu","readers":["us"]}}""";
+    private const string HomeAndReader =
+        """{"partitioning":"range","splitKeys":["m"],"regions":{"home":"eu","readers":["us"]}}""";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -29,15 +30,28 @@ public sealed class ReadersTests
 
         using var written = await SendAsync(eu, HttpMethod.Put, "/v1/kv/shop/a", "regions=2", "1");
         Assert.Equal("eu1=ok, us1=ok", Header(written, "GrainDb-Replicas"));
-        Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(eu, HttpMethod.Put, "/v1/kv/shop/a", "regions=3", "2")).StatusCode);
-        Assert.True(Timestamp.TryParse(Header(await SendAsync(us, HttpMethod.Put, "/v1/kv/shop/z", "quorum", "2"), "GrainDb-Commit-Timestamp"), out var version));
+        Assert.Equal(
+            HttpStatusCode.BadRequest,
+            (await SendAsync(eu, HttpMethod.Put, "/v1/kv/shop/a", "regions=3", "2")).StatusCode
+        );
+        Assert.True(
+            Timestamp.TryParse(
+                Header(await SendAsync(us, HttpMethod.Put, "/v1/kv/shop/z", "quorum", "2"), "GrainDb-Commit-Timestamp"),
+                out var version
+            )
+        );
 
         // No client asks now, and the ranges stay led all the same.
         var leader = eu.Services.GetRequiredService<LocalRanges>().Find(RangesOf(eu)[0].Id)!;
         var storage = eu.Services.GetRequiredService<StorageOptions>();
         var usual = storage.UnloadIdleAfter;
         storage.UnloadIdleAfter = TimeSpan.FromMilliseconds(200);
-        await cluster.UntilAsync(() => Task.FromResult(RangesOf(us) is [_, _] ranges && ranges.All(range => HintOf(us, range) >= version.Add(TimeSpan.FromSeconds(2)))));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                RangesOf(us) is [_, _] ranges
+                    && ranges.All(range => HintOf(us, range) >= version.Add(TimeSpan.FromSeconds(2)))
+            )
+        );
         storage.UnloadIdleAfter = usual;
         Assert.False(leader.IsStopped);
         await AssertServedByReaderAsync(us, $"/v1/kv/shop/z?asOf={version}", "linearizable", "2");
@@ -47,22 +61,49 @@ public sealed class ReadersTests
         await cluster.CutRegionAsync("us");
         await cluster.KillAsync(us);
         await cluster.RestartAsync(us);
-        await cluster.UntilAsync(async () => (await SendAsync(us, HttpMethod.Get, "/v1/kv/shop", ForADay)).IsSuccessStatusCode);
+        await cluster.UntilAsync(async () =>
+            (await SendAsync(us, HttpMethod.Get, "/v1/kv/shop", ForADay)).IsSuccessStatusCode
+        );
         await AssertServedByReaderAsync(us, "/v1/kv/shop/a", ForADay, "1");
-        Assert.Equal(2, (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/kv/shop", "eventual"))).GetProperty("items").GetArrayLength());
-        Assert.Equal("region_unreachable", (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/kv/shop/a", "bounded;max-staleness-ms=1"))).GetProperty("code").GetString());
-        var regions = (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/regions"))).GetProperty("regions").EnumerateArray().ToList();
-        Assert.Equal([("eu", false, false), ("us", true, true)], regions.Select(region =>
-            (region.GetProperty("name").GetString(), region.GetProperty("reachable").GetBoolean(), region.GetProperty("canFailOver").GetBoolean())));
+        Assert.Equal(
+            2,
+            (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/kv/shop", "eventual")))
+                .GetProperty("items")
+                .GetArrayLength()
+        );
+        Assert.Equal(
+            "region_unreachable",
+            (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/kv/shop/a", "bounded;max-staleness-ms=1")))
+                .GetProperty("code")
+                .GetString()
+        );
+        var regions = (await JsonAsync(SendAsync(us, HttpMethod.Get, "/v1/regions")))
+            .GetProperty("regions")
+            .EnumerateArray()
+            .ToList();
+        Assert.Equal(
+            [("eu", false, false), ("us", true, true)],
+            regions.Select(region =>
+                (
+                    region.GetProperty("name").GetString(),
+                    region.GetProperty("reachable").GetBoolean(),
+                    region.GetProperty("canFailOver").GetBoolean()
+                )
+            )
+        );
         Assert.Equal("eu", regions[1].GetProperty("readers")[0].GetProperty("from").GetString());
 
         await cluster.HealAsync();
         await ChangeAsync(eu, HttpMethod.Post, $"/v1/ranges/{RangesOf(eu)[1].Id}/split", """{"at":"t"}""");
-        await cluster.UntilAsync(async () => RangesOf(us).Count == 3 && await IsServedByReaderAsync(us, "/v1/kv/shop/z"));
+        await cluster.UntilAsync(async () =>
+            RangesOf(us).Count == 3 && await IsServedByReaderAsync(us, "/v1/kv/shop/z")
+        );
         await AssertServedByReaderAsync(us, "/v1/kv/shop/z", ForADay, "2");
 
         await ChangeAsync(eu, HttpMethod.Patch, "/v1/keyspaces/shop", """{"regions":{"home":"eu","readers":[]}}""");
-        await cluster.UntilAsync(() => Task.FromResult(RangesOf(us).All(range => range.Readers is null && !Holds(us, range))));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(RangesOf(us).All(range => range.Readers is null && !Holds(us, range)))
+        );
     }
 
     [LongFact]
@@ -70,34 +111,60 @@ public sealed class ReadersTests
     {
         await using var cluster = await StartAsync(nodes: 4);
         var eu = cluster.Nodes[0];
-        await ChangeAsync(eu, HttpMethod.Put, "/v1/keyspaces/shop", """{"partitioning":"range","replicationFactor":1,"regions":{"home":"eu","readers":["us"]}}""");
+        await ChangeAsync(
+            eu,
+            HttpMethod.Put,
+            "/v1/keyspaces/shop",
+            """{"partitioning":"range","replicationFactor":1,"regions":{"home":"eu","readers":["us"]}}"""
+        );
         (await SendAsync(eu, HttpMethod.Put, "/v1/kv/shop/a", "regions=2", "1")).EnsureSuccessStatusCode();
         await cluster.UntilAsync(() => Task.FromResult(RangesOf(eu)[0].Readers is not null));
         var drained = cluster.Nodes.Single(node => node.Name == RangesOf(eu)[0].Readers![0].Node);
 
         await ChangeAsync(eu, HttpMethod.Post, $"/v1/nodes/{drained.Name}/drain", body: null);
-        await cluster.UntilAsync(() => Task.FromResult(RangesOf(eu)[0].Readers is [var only] && only.Node != drained.Name && !Holds(drained, RangesOf(eu)[0])));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                RangesOf(eu)[0].Readers is [var only] && only.Node != drained.Name && !Holds(drained, RangesOf(eu)[0])
+            )
+        );
         await cluster.UntilAsync(() => IsServedByReaderAsync(drained, "/v1/kv/shop/a"));
 
         var reader = RangesOf(eu)[0].Readers![0];
         await ChangeAsync(eu, HttpMethod.Patch, "/v1/keyspaces/shop", """{"regions":{"home":"us","readers":["eu"]}}""");
-        await cluster.UntilAsync(async () => RangesOf(eu)[0] is { Replicas: [_], Readers: [var only] } && only.Node.StartsWith("eu", StringComparison.Ordinal)
-            && await IsServedByReaderAsync(eu, "/v1/kv/shop/a"));
+        await cluster.UntilAsync(async () =>
+            RangesOf(eu)[0] is { Replicas: [_], Readers: [var only] }
+            && only.Node.StartsWith("eu", StringComparison.Ordinal)
+            && await IsServedByReaderAsync(eu, "/v1/kv/shop/a")
+        );
         Assert.Equal([reader], RangesOf(eu)[0].Replicas);
         await AssertServedByReaderAsync(eu, "/v1/kv/shop/a", ForADay, "1");
     }
 
-    private static Task<GrainDbCluster> StartAsync(int nodes) => GrainDbCluster.StartAsync(new GrainDbClusterOptions { Regions = ["eu", "us"], Nodes = nodes, Patience = Hanging.Limit });
+    private static Task<GrainDbCluster> StartAsync(int nodes) =>
+        GrainDbCluster.StartAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us"],
+                Nodes = nodes,
+                Patience = Hanging.Limit,
+            }
+        );
 
-    private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node) => node.Services.GetRequiredService<MetaCache>().Current?.FindKeyspace("shop")?.Ranges ?? [];
+    private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node) =>
+        node.Services.GetRequiredService<MetaCache>().Current?.FindKeyspace("shop")?.Ranges ?? [];
 
-    private static bool Holds(ClusterNode node, RangeDescriptor range) => node.Services.GetRequiredService<NodeStorage>().FindReplica(range.Id) is not null;
+    private static bool Holds(ClusterNode node, RangeDescriptor range) =>
+        node.Services.GetRequiredService<NodeStorage>().FindReplica(range.Id) is not null;
 
     private static Timestamp HintOf(ClusterNode node, RangeDescriptor range) =>
-        range.ReaderOn(node.Name) is { } reader && node.Services.GetRequiredService<ReplicaHost>().Hints.Find(reader.Id) is { } hint ? hint.Closed : Timestamp.Zero;
+        range.ReaderOn(node.Name) is { } reader
+        && node.Services.GetRequiredService<ReplicaHost>().Hints.Find(reader.Id) is { } hint
+            ? hint.Closed
+            : Timestamp.Zero;
 
     private static async Task<bool> IsServedByReaderAsync(ClusterNode node, string path) =>
-        await SendAsync(node, HttpMethod.Get, path, ForADay) is { IsSuccessStatusCode: true } read && Header(read, "GrainDb-Served-By").EndsWith("role=reader", StringComparison.Ordinal);
+        await SendAsync(node, HttpMethod.Get, path, ForADay) is { IsSuccessStatusCode: true } read
+        && Header(read, "GrainDb-Served-By").EndsWith("role=reader", StringComparison.Ordinal);
 
     private static async Task AssertServedByReaderAsync(ClusterNode node, string path, string level, string value)
     {
@@ -113,9 +180,18 @@ public sealed class ReadersTests
         Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Token));
     }
 
-    private static async Task<HttpResponseMessage> SendAsync(ClusterNode node, HttpMethod method, string path, string? level = null, string? body = null)
+    private static async Task<HttpResponseMessage> SendAsync(
+        ClusterNode node,
+        HttpMethod method,
+        string path,
+        string? level = null,
+        string? body = null
+    )
     {
-        using var request = new HttpRequestMessage(method, path) { Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json"),
+        };
         request.Headers.Add("GrainDb-Timeout", "60s");
         if (level is not null)
             request.Headers.Add("GrainDb-Consistency", level);

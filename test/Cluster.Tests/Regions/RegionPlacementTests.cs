@@ -15,13 +15,26 @@ public sealed class RegionPlacementTests
     private static readonly KeyspaceRegions Wide = Eu with { Survive = Survival.Region };
 
     private static KeyspaceDescriptor Strong(string name, KeyspaceRegions? regions, int factor = 0) =>
-        new() { Name = name, Partitioning = KeyspacePartitioning.Hash, Partitions = 12, Regions = regions, ReplicationFactor = factor };
+        new()
+        {
+            Name = name,
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 12,
+            Regions = regions,
+            ReplicationFactor = factor,
+        };
 
-    private static KeyspaceDescriptor Eventual(string name, params string[] regions) => Strong(name, new KeyspaceRegions { Copies = regions }) with { Family = KeyspaceFamily.Eventual };
+    private static KeyspaceDescriptor Eventual(string name, params string[] regions) =>
+        Strong(name, new KeyspaceRegions { Copies = regions }) with
+        {
+            Family = KeyspaceFamily.Eventual,
+        };
 
-    private static KeyspaceDescriptor Ruled(params HomeRule[] rules) => new() { Name = "ruled", Regions = Eu with { Rules = rules } };
+    private static KeyspaceDescriptor Ruled(params HomeRule[] rules) =>
+        new() { Name = "ruled", Regions = Eu with { Rules = rules } };
 
-    private static void AssertAll(string regions, RegionCatalog catalog, string keyspace) => Assert.All(catalog.RegionsOf(keyspace), found => Assert.Equal(regions, found));
+    private static void AssertAll(string regions, RegionCatalog catalog, string keyspace) =>
+        Assert.All(catalog.RegionsOf(keyspace), found => Assert.Equal(regions, found));
 
     private static RegionCatalog WithEachKind(params string[] regions)
     {
@@ -46,7 +59,9 @@ public sealed class RegionPlacementTests
     {
         var catalog = WithEachKind("eu", "us", "ap");
         AssertAsCreated(catalog);
-        Assert.All(catalog.Snapshot.FindKeyspace("wide")!.Ranges.CountBy(range => range.Replicas[0].Node), leads => Assert.Equal(3, leads.Value));
+        Assert.All(catalog.Snapshot.FindKeyspace("wide")!.Ranges.CountBy(range => range.Replicas[0].Node), leads =>
+            Assert.Equal(3, leads.Value)
+        );
 
         catalog.Join("sa", 4);
         catalog.Drain("us1");
@@ -90,7 +105,9 @@ public sealed class RegionPlacementTests
         catalog.Create(Strong("home", Eu));
         catalog.Drain("eu1");
         catalog.Balance();
-        Assert.All(catalog.Snapshot.FindKeyspace("home")!.Ranges, range => Assert.Equal(["eu1", "eu2", "eu3"], range.Nodes.Order(StringComparer.Ordinal)));
+        Assert.All(catalog.Snapshot.FindKeyspace("home")!.Ranges, range =>
+            Assert.Equal(["eu1", "eu2", "eu3"], range.Nodes.Order(StringComparer.Ordinal))
+        );
     }
 
     [Fact]
@@ -109,9 +126,18 @@ public sealed class RegionPlacementTests
     public void A_keyspace_is_cut_where_each_prefix_begins_and_ends()
     {
         var catalog = new RegionCatalog(1, "eu", "us", "ap");
-        catalog.Create(Ruled(new("us/", "us"), new("us/hi/", "ap") { Survive = Survival.Region }) with { SplitKeys = ["m"u8.ToArray(), "us/"u8.ToArray()], Partitions = 3 });
+        catalog.Create(
+            Ruled(new("us/", "us"), new("us/hi/", "ap") { Survive = Survival.Region }) with
+            {
+                SplitKeys = ["m"u8.ToArray(), "us/"u8.ToArray()],
+                Partitions = 3,
+            }
+        );
 
-        Assert.Equal(["", "m", "us/", "us/hi/", "us/hi0", "us0"], catalog.Snapshot.FindKeyspace("ruled")!.Ranges.Select(range => Encoding.UTF8.GetString(range.Start)));
+        Assert.Equal(
+            ["", "m", "us/", "us/hi/", "us/hi0", "us0"],
+            catalog.Snapshot.FindKeyspace("ruled")!.Ranges.Select(range => Encoding.UTF8.GetString(range.Start))
+        );
         Assert.Equal(["eu", "eu", "us", "ap eu us", "us", "eu"], catalog.RegionsOf("ruled"));
         Assert.Empty(PlacementPlanner.PlanRules(catalog.Snapshot, _ => default));
     }
@@ -121,13 +147,26 @@ public sealed class RegionPlacementTests
     {
         var catalog = new RegionCatalog(3, "eu", "us");
         catalog.Create(Ruled());
-        catalog.Patch("ruled", new KeyspaceRegions { Home = "us", Readers = ["eu"], Rules = [new("eu/", "eu")] });
+        catalog.Patch(
+            "ruled",
+            new KeyspaceRegions
+            {
+                Home = "us",
+                Readers = ["eu"],
+                Rules = [new("eu/", "eu")],
+            }
+        );
         catalog.Balance();
 
         AssertAll("eu eu eu", catalog, "ruled");
         var range = Assert.Single(RuleProgress.FindUncut(catalog.Snapshot));
         Assert.Empty(catalog.Snapshot.RuleOf(range)!.Readers);
-        Assert.False(RuleProgress.IsDone(catalog.Snapshot, new OperationRow("o", OperationKind.Regions, null, default) { Keyspace = "ruled" }));
+        Assert.False(
+            RuleProgress.IsDone(
+                catalog.Snapshot,
+                new OperationRow("o", OperationKind.Regions, null, default) { Keyspace = "ruled" }
+            )
+        );
     }
 
     [Fact]
@@ -140,10 +179,20 @@ public sealed class RegionPlacementTests
         Assert.Empty(RuleMoves.Begin(catalog.Snapshot, _ => default, default));
         var snapshot = catalog.Snapshot;
         var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, spreads: true, _ => default);
-        catalog.Write([.. OperationRows.Begin(snapshot, snapshot.Nodes, plan, new OperationRow("other", OperationKind.Weight, "eu1", default))]);
+        catalog.Write([
+            .. OperationRows.Begin(
+                snapshot,
+                snapshot.Nodes,
+                plan,
+                new OperationRow("other", OperationKind.Weight, "eu1", default)
+            ),
+        ]);
 
         var operation = catalog.Snapshot.Operations.Single(row => row.Kind == OperationKind.Regions);
-        Assert.Equal((OperationState.Running, operation.Id), (operation.State, Assert.Single(catalog.Snapshot.Moves).Operation));
+        Assert.Equal(
+            (OperationState.Running, operation.Id),
+            (operation.State, Assert.Single(catalog.Snapshot.Moves).Operation)
+        );
         Assert.Equal(["us1", "us2", "us3"], catalog.Snapshot.Moves[0].Target.Order(StringComparer.Ordinal));
 
         catalog.Patch("ruled", Eu);
@@ -216,15 +265,25 @@ public sealed class RegionPlacementTests
         var catalog = new RegionCatalog(3, "eu", "us", "ap");
         catalog.Create(Strong("home", Eu));
 
-        var plan = KeyspacePlans.Of(catalog.Snapshot, "home", new KeyspacePatch(null) { Regions = Wide }, _ => new RangeSize(1, 100), bytes => bytes.Count());
+        var plan = KeyspacePlans.Of(
+            catalog.Snapshot,
+            "home",
+            new KeyspacePatch(null) { Regions = Wide },
+            _ => new RangeSize(1, 100),
+            bytes => bytes.Count()
+        );
 
         Assert.Equal((0, 12 * 200, 12), (plan.Splits, plan.ForecastBytes, plan.ForecastSeconds));
         Assert.Equal([0, 1, 1], Assert.Single(plan.WritesBefore).RoundTrips.Values);
         Assert.Equal([1, 2, 2], Assert.Single(plan.WritesAfter).RoundTrips.Values);
         catalog.Patch("home", Wide);
         Assert.Equal(
-            PlacementPlanner.PlanRules(catalog.Snapshot, _ => default).Where(planned => planned.Range.Keyspace == "home").Select(planned => (planned.Range.Id.Value, string.Join(' ', planned.To))),
-            plan.Moves.Select(move => (move.Range, string.Join(' ', move.To))));
+            PlacementPlanner
+                .PlanRules(catalog.Snapshot, _ => default)
+                .Where(planned => planned.Range.Keyspace == "home")
+                .Select(planned => (planned.Range.Id.Value, string.Join(' ', planned.To))),
+            plan.Moves.Select(move => (move.Range, string.Join(' ', move.To)))
+        );
     }
 
     [Fact]
@@ -232,10 +291,15 @@ public sealed class RegionPlacementTests
     {
         var saved = Strong("k", Wide, factor: 5);
         (KeyspaceRegions?, int) RestoredIn(RegionCatalog catalog) =>
-            RestorePlan.TargetOf(saved, name: null, default, catalog.Snapshot, "eu") is var target ? (target.Regions, target.ReplicationFactor) : default;
+            RestorePlan.TargetOf(saved, name: null, default, catalog.Snapshot, "eu") is var target
+                ? (target.Regions, target.ReplicationFactor)
+                : default;
 
         Assert.Equal((Wide, 5), RestoredIn(new RegionCatalog(2, "eu", "us", "ap")));
-        Assert.Equal((Wide, KeyspaceDescriptor.DefaultReplicationFactor), RestoredIn(new RegionCatalog(1, "eu", "us", "ap")));
+        Assert.Equal(
+            (Wide, KeyspaceDescriptor.DefaultReplicationFactor),
+            RestoredIn(new RegionCatalog(1, "eu", "us", "ap"))
+        );
         Assert.Equal((null, 5), RestoredIn(new RegionCatalog(5, "local")));
     }
 
@@ -244,11 +308,17 @@ public sealed class RegionPlacementTests
     {
         var snapshot = new RegionCatalog(1, "eu", "us").Snapshot;
         void AssertRestored(KeyspaceRegions expected, KeyspaceDescriptor saved) =>
-            Assert.True(RegionRules.Same(expected, RestorePlan.TargetOf(saved, name: null, default, snapshot, "eu").Regions));
+            Assert.True(
+                RegionRules.Same(expected, RestorePlan.TargetOf(saved, name: null, default, snapshot, "eu").Regions)
+            );
 
         AssertRestored(
-            Eu with { Rules = [new("us/", "us") { Readers = ["eu"] }, new("ap/", "eu") { Readers = ["us"] }] },
-            Ruled(new("us/", "us") { Readers = ["ap", "eu"] }, new("ap/", "ap") { Readers = ["eu", "us"] }));
+            Eu with
+            {
+                Rules = [new("us/", "us") { Readers = ["eu"] }, new("ap/", "eu") { Readers = ["us"] }],
+            },
+            Ruled(new("us/", "us") { Readers = ["ap", "eu"] }, new("ap/", "ap") { Readers = ["eu", "us"] })
+        );
         AssertRestored(new KeyspaceRegions { Home = "us" }, Strong("k", Wide with { Home = "us" }));
         AssertRestored(new KeyspaceRegions { Copies = ["us"] }, Eventual("k", "ap", "us"));
     }
@@ -277,7 +347,10 @@ public sealed class RegionPlacementTests
         Refused("only with partitioning 'range'", Strong("k", Eu with { Rules = [new("a", "us")] }));
         Refused("has two rules", Ruled(new("a", "us"), new("a", "eu")));
         Refused("prefix has 0 bytes", Ruled(new HomeRule("", "us")));
-        Refused("the limit is 64", Ruled([.. Enumerable.Range(0, 65).Select(number => new HomeRule($"p{number}", "us"))]));
+        Refused(
+            "the limit is 64",
+            Ruled([.. Enumerable.Range(0, 65).Select(number => new HomeRule($"p{number}", "us"))])
+        );
         Refused("region eu has 2 active nodes", Strong("k", Eu, factor: 3));
         catalog.Join("ap", 2);
         Refused("fewer than half", Strong("k", Wide, factor: 4));

@@ -6,14 +6,23 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>Leases of all ranges of two nodes hang on calls that carry the heartbeats of many: a replica that takes long must not take the others' leases away.</summary>
+/// <summary>
+/// Leases of all ranges of two nodes hang on calls that carry the heartbeats of many: a replica that takes long must
+/// not take the others' leases away.
+/// </summary>
 public sealed class BusyReplicaTests : IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();
     private GrainDbCluster _cluster = null!;
 
     public async ValueTask InitializeAsync() =>
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1], new StorageOptions(), new Network(), buriesFast: false);
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -24,7 +33,10 @@ public sealed class BusyReplicaTests : IAsyncLifetime
     [Fact]
     public async Task A_heartbeat_of_one_that_is_busy_holds_up_none_of_the_others()
     {
-        var (busy, idle) = (await WatchedRange.CreateAsync(_cluster, "busy"), await WatchedRange.FindAsync(_cluster, "default"));
+        var (busy, idle) = (
+            await WatchedRange.CreateAsync(_cluster, "busy"),
+            await WatchedRange.FindAsync(_cluster, "default")
+        );
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", "v"); // its sync keeps the replica's turn
         var calls = _cluster.Service<AcceptorCalls>(0);
@@ -32,8 +44,10 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         {
             await _cluster.UntilAsync(async () =>
             {
-                var answers = await Task.Run(() => calls.Heartbeat([HeartbeatOf(busy), HeartbeatOf(idle)])).WaitAsync(Hanging.Limit);
-                return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted; // any replica may be busy for a moment
+                var answers = await Task.Run(() => calls.Heartbeat([HeartbeatOf(busy), HeartbeatOf(idle)]))
+                    .WaitAsync(Hanging.Limit);
+                // Any replica may be busy for a moment.
+                return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted;
             });
         }
         finally
@@ -42,7 +56,9 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         }
 
         await writing;
-        await _cluster.UntilAsync(() => Task.FromResult(calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome == AppendOutcome.Accepted));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome == AppendOutcome.Accepted)
+        );
     }
 
     /// <summary>What its own leader might send to it.</summary>
@@ -50,13 +66,16 @@ public sealed class BusyReplicaTests : IAsyncLifetime
     {
         var replica = range.Host(0).FindOpen(range.Id)!;
         var promise = replica.Replica.Promise;
-        return new RangeHeartbeat(range.Id, new AppendRequest
-        {
-            Replica = replica.Id,
-            Epoch = promise.PromisedEpoch,
-            Leader = new Candidate(promise.PromisedNode, promise.PromisedNonce),
-            PrevLsn = new Lsn(1),
-            PrevEpoch = promise.PromisedEpoch,
-        });
+        return new RangeHeartbeat(
+            range.Id,
+            new AppendRequest
+            {
+                Replica = replica.Id,
+                Epoch = promise.PromisedEpoch,
+                Leader = new Candidate(promise.PromisedNode, promise.PromisedNonce),
+                PrevLsn = new Lsn(1),
+                PrevEpoch = promise.PromisedEpoch,
+            }
+        );
     }
 }

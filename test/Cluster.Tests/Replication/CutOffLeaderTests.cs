@@ -11,7 +11,9 @@ using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>Two leaders of one range at once, by cuts and by force: epochs and leases decide, not who was activated.</summary>
+/// <summary>
+/// Two leaders of one range at once, by cuts and by force: epochs and leases decide, not who was activated.
+/// </summary>
 public sealed class CutOffLeaderTests : IAsyncDisposable
 {
     private readonly TestDirectory _directory = new();
@@ -24,8 +26,16 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     /// <summary>No node is declared dead, however long it is cut off.</summary>
     private async Task StartWithoutDeathsAsync(ReplicationOptions replication) =>
         _cluster = await GrainDbCluster.StartAsync(
-            _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: false,
-            (_, services) => services.AddSingleton(replication).Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false));
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: false,
+            (_, services) =>
+                services
+                    .AddSingleton(replication)
+                    .Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false)
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -71,10 +81,15 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
 
         // The others go on by themselves, and nothing of the old leader shows.
         WriteResult? written = null;
-        await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(others[0], range.Keyspace, "key", "after")).Failure is null);
+        await _cluster.UntilAsync(async () =>
+            (written = await _cluster.PutAsync(others[0], range.Keyspace, "key", "after")).Failure is null
+        );
         Volatile.Write(ref writtenElsewhere, true);
         ReadResult? seen = null;
-        await _cluster.UntilAsync(async () => (seen = await _cluster.GetAsync(others[1], range.Keyspace, "key")).Failure is not { Code: ErrorCode.Unavailable });
+        await _cluster.UntilAsync(async () =>
+            (seen = await _cluster.GetAsync(others[1], range.Keyspace, "key")).Failure
+                is not { Code: ErrorCode.Unavailable }
+        );
         Assert.Equal(written!.Version, seen!.Version);
         Assert.NotNull((await PutAsync(range, old, "lost again")).Failure);
         await stop.CancelAsync();
@@ -100,12 +115,15 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         using (await range.HoldLeaderAsync())
             _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
 
-        // The grain directory names the silent node all the time; a call that goes there finds no end before its deadline.
-        // A node goes there when it has heard no leader for three leases, as after a slow election or a stall.
+        // The grain directory names the silent node all the time; a call that goes there finds no end before its
+        // deadline. A node goes there when it has heard no leader for three leases, as after a slow election or a
+        // stall.
         using var held = await range.HoldLeaderAsync(others, others);
         foreach (var node in others)
         {
-            await _cluster.UntilAsync(() => Task.FromResult(range.Leads(node) || range.Host(node).FindOpen(range.Id)!.LeaseOverFor < TimeSpan.Zero));
+            await _cluster.UntilAsync(() =>
+                Task.FromResult(range.Leads(node) || range.Host(node).FindOpen(range.Id)!.LeaseOverFor < TimeSpan.Zero)
+            );
             Assert.Null((await _cluster.PutAsync(node, range.Keyspace, "key", "after")).Failure);
             Assert.NotNull(_cluster.Service<LiveNodes>(node).Find($"Silo_{first}"));
         }
@@ -114,7 +132,8 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     [Fact]
     public async Task Of_two_leaders_one_is_heard_and_the_other_follows_when_it_hears_of_it()
     {
-        await StartWithoutDeathsAsync(ReplicationOptions.Default with { GiveUpAfter = Hanging.Limit }); // the old leader stays, however long the election takes
+        // The old leader stays, however long the election takes.
+        await StartWithoutDeathsAsync(ReplicationOptions.Default with { GiveUpAfter = Hanging.Limit });
         var range = await WatchedRange.CreateAsync(_cluster, "two");
         var (first, second, third) = (range.Order[0], range.Order[1], range.Order[2]);
         using var held = await range.HoldLeaderAsync();
@@ -129,7 +148,10 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         using var fresh = await range.HoldLeaderAsync([second, third], [second, third]);
         Assert.True(fresh.Leader.Epoch > old.Epoch);
         Assert.False(old.IsStopped, "there are two leaders now");
-        var results = await Task.WhenAll(PutAsync(range, old, "of the old one", version), CommitAsync(range, fresh.Leader, "of the fresh one", version));
+        var results = await Task.WhenAll(
+            PutAsync(range, old, "of the old one", version),
+            CommitAsync(range, fresh.Leader, "of the fresh one", version)
+        );
         Assert.NotNull(results[0].Failure);
 
         fresh.Dispose();
@@ -137,11 +159,15 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         await old.Ended.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
         Assert.NotNull((await ReadAsync(range, old)).Failure);
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
-        var read = (await range.StateOnAsync(first, results[1].Version)).Single(item => item.Key.Span.SequenceEqual("key"u8));
+        var read = (await range.StateOnAsync(first, results[1].Version)).Single(item =>
+            item.Key.Span.SequenceEqual("key"u8)
+        );
         Assert.Equal(results[1].Version, read.Version);
     }
 
-    /// <summary>Three nodes are made to stand at once, again and again. Each version has at most one successor, whoever leads.</summary>
+    /// <summary>
+    /// Three nodes are made to stand at once, again and again. Each version has at most one successor, whoever leads.
+    /// </summary>
     [Fact]
     public async Task Of_leaders_by_force_one_at_most_gets_a_write_committed()
     {
@@ -157,21 +183,33 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
                 await range.ReleaseAsync(node);
             }
 
-            var standing = range.Order.Select(node => range.Host(node).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!)).ToList();
+            var standing = range
+                .Order.Select(node =>
+                    range.Host(node).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!)
+                )
+                .ToList();
             WriteResult? won = null;
             await _cluster.UntilAsync(async () =>
             {
                 // All three may have lost, and after a release only a request begins another election.
                 if (standing.TrueForAll(campaign => campaign.IsCompleted) && !range.Order.Any(range.Leads))
                     await _cluster.GetAsync(0, range.Keyspace, "key");
-                var attempts = await Task.WhenAll(range.Order.Select(range.LeaderOn).OfType<RangeLeader>().Select(leader => PutAsync(range, leader, "next", version)));
-                Assert.DoesNotContain(attempts, attempt => attempt.Failure is { Code: ErrorCode.Corruption or ErrorCode.Internal });
+                var attempts = await Task.WhenAll(
+                    range
+                        .Order.Select(range.LeaderOn)
+                        .OfType<RangeLeader>()
+                        .Select(leader => PutAsync(range, leader, "next", version))
+                );
+                Assert.DoesNotContain(attempts, attempt =>
+                    attempt.Failure is { Code: ErrorCode.Corruption or ErrorCode.Internal }
+                );
                 var winners = attempts.Where(attempt => attempt.Failure is null).ToList();
                 Assert.True(winners.Count <= 1, "two writes follow the same version");
                 won = winners.FirstOrDefault();
 
                 // One whose outcome was unknown may have happened after all.
-                return won is not null || attempts.Any(attempt => attempt.Failure is { Code: ErrorCode.VersionMismatch });
+                return won is not null
+                    || attempts.Any(attempt => attempt.Failure is { Code: ErrorCode.VersionMismatch });
             });
             await Task.WhenAll(standing);
             version = won?.Version ?? (await _cluster.GetAsync(0, range.Keyspace, "key")).Version;
@@ -180,20 +218,48 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         Assert.Equal(version, (await _cluster.GetAsync(1, range.Keyspace, "key")).Version);
     }
 
-    /// <summary>A write that must succeed. A leader whose heartbeats were late refuses it until a quorum has answered.</summary>
-    private async Task<WriteResult> CommitAsync(WatchedRange range, RangeLeader leader, string value, Timestamp expected = default)
+    /// <summary>
+    /// A write that must succeed. A leader whose heartbeats were late refuses it until a quorum has answered.
+    /// </summary>
+    private async Task<WriteResult> CommitAsync(
+        WatchedRange range,
+        RangeLeader leader,
+        string value,
+        Timestamp expected = default
+    )
     {
         WriteResult result = null!;
-        await _cluster.UntilAsync(async () => (result = await PutAsync(range, leader, value, expected)).Failure is not { Code: ErrorCode.Unavailable } || leader.IsStopped);
+        await _cluster.UntilAsync(async () =>
+            (result = await PutAsync(range, leader, value, expected)).Failure is not { Code: ErrorCode.Unavailable }
+            || leader.IsStopped
+        );
         Assert.Null(result.Failure);
         return result;
     }
 
-    private static async Task<WriteResult> PutAsync(WatchedRange range, RangeLeader leader, string value, Timestamp expected = default)
+    private static async Task<WriteResult> PutAsync(
+        WatchedRange range,
+        RangeLeader leader,
+        string value,
+        Timestamp expected = default
+    )
     {
         var condition = expected.IsZero ? default : new WriteCondition(ConditionKind.VersionEquals, expected);
-        return await leader.WriteAsync(new RangeWrite(
-            [new KeyWrite("key"u8.ToArray(), WriteKind.Put, System.Text.Encoding.UTF8.GetBytes(value), "text/plain", condition, null)], range.Descriptor.Generation));
+        return await leader.WriteAsync(
+            new RangeWrite(
+                [
+                    new KeyWrite(
+                        "key"u8.ToArray(),
+                        WriteKind.Put,
+                        System.Text.Encoding.UTF8.GetBytes(value),
+                        "text/plain",
+                        condition,
+                        null
+                    ),
+                ],
+                range.Descriptor.Generation
+            )
+        );
     }
 
     private static async Task<ReadResult> ReadAsync(WatchedRange range, RangeLeader leader) =>

@@ -11,13 +11,18 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>Replicas whose files are damaged or gone come back from their peers, and say nothing that they may have forgotten.</summary>
+/// <summary>
+/// Replicas whose files are damaged or gone come back from their peers, and say nothing that they may have forgotten.
+/// </summary>
 public sealed class DamagedReplicaTests : IAsyncLifetime
 {
     private const int PutAside = 1005;
 
     /// <summary>A leader without a quorum stays, however long a node takes to start again.</summary>
-    private static readonly ReplicationOptions Patient = ReplicationOptions.Default with { GiveUpAfter = Hanging.Limit };
+    private static readonly ReplicationOptions Patient = ReplicationOptions.Default with
+    {
+        GiveUpAfter = Hanging.Limit,
+    };
 
     private readonly TestDirectory _directory = new();
     private readonly Network _network = new();
@@ -25,7 +30,13 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync() =>
         _cluster = await GrainDbCluster.StartAsync(
-            _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: false, (_, services) => services.AddSingleton(Patient));
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: false,
+            (_, services) => services.AddSingleton(Patient)
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -41,15 +52,22 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         var (leader, healthy, damaged) = (range.Order[0], range.Order[1], range.Order[2]);
         for (var i = 0; i < 200; i++)
             await range.UntilWrittenAsync(leader, $"k{i}", new string('x', 100));
-        await range.UntilWholeAsync(); // a write needs only the other two, and the bit must lie in the middle of this log
+        // A write needs only the other two, and the bit must lie in the middle of this log.
+        await range.UntilWholeAsync();
         await _cluster.StopAsync(damaged);
         await FlipABitAsync(damaged, range.Id);
         using (await range.HoldLeaderAsync([leader], [leader, healthy]))
             _network.Cut($"Silo_{leader}", $"Silo_{healthy}", CutKind.BlackHole);
         await _cluster.StartAgainAsync(damaged);
 
-        // The leader and a replica that may have forgotten something are no quorum, however much of the log that one holds.
-        await _cluster.UntilAsync(() => Task.FromResult(range.Report(damaged) is { State: ReplicaState.Recovering } report && report.Lsn >= range.Report(leader)!.Lsn));
+        // The leader and a replica that may have forgotten something are no quorum, however much of the log that one
+        // holds.
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                range.Report(damaged) is { State: ReplicaState.Recovering } report
+                    && report.Lsn >= range.Report(leader)!.Lsn
+            )
+        );
         Assert.True(_cluster.HasLogged(damaged, PutAside, $"range {range.Id}"));
         await _cluster.UntilAsync(() => Task.FromResult(range.LeaderOn(leader) is not { HasLease: true }));
         Assert.Equal(ReplicaState.Recovering, range.Report(damaged)!.State);
@@ -57,7 +75,9 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         _network.Heal();
         await _cluster.UntilAsync(() => Task.FromResult(range.Order.Any(range.Leads) && range.IsSettled()));
         WriteResult? written = null;
-        await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(leader, range.Keyspace, "after", "v")).Failure is null);
+        await _cluster.UntilAsync(async () =>
+            (written = await _cluster.PutAsync(leader, range.Keyspace, "after", "v")).Failure is null
+        );
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
         await range.AssertSameStateAsync(written!.Version, atLeast: 201);
     }
@@ -72,12 +92,18 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         foreach (var follower in followers)
             _cluster.FailWrites(follower, fail: true);
         var writing = _cluster.PutAsync(leader, range.Keyspace, "k", "meanwhile");
-        await _cluster.UntilAsync(() => Task.FromResult(Array.TrueForAll(followers, follower => range.Report(follower)!.State == ReplicaState.Broken)));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Array.TrueForAll(followers, follower => range.Report(follower)!.State == ReplicaState.Broken)
+            )
+        );
 
         foreach (var follower in followers)
             _cluster.FailWrites(follower, fail: false);
         WriteResult? written = null;
-        await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(leader, range.Keyspace, "after", "v")).Failure is null);
+        await _cluster.UntilAsync(async () =>
+            (written = await _cluster.PutAsync(leader, range.Keyspace, "after", "v")).Failure is null
+        );
         await writing;
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
 
@@ -85,7 +111,10 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         await range.AssertSameStateAsync(written!.Version, atLeast: 3);
     }
 
-    /// <summary>A leader that was paused in the middle of replacing a lost replica goes on with a plan that its successor has long changed.</summary>
+    /// <summary>
+    /// A leader that was paused in the middle of replacing a lost replica goes on with a plan that its successor has
+    /// long changed.
+    /// </summary>
     [Fact]
     public async Task A_replica_that_follows_a_newer_leader_is_not_removed_by_an_older_one_also_while_it_is_broken()
     {
@@ -106,7 +135,8 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refusedBroken!.Code, refusedBroken.Outcome));
         Assert.Equal(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
-        var current = _cluster.Service<NodeStorage>(follower).FindPromisedEpoch(range.Id); // there may have been an election meanwhile
+        // There may have been an election meanwhile.
+        var current = _cluster.Service<NodeStorage>(follower).FindPromisedEpoch(range.Id);
         Assert.Null(await range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, current));
         Assert.NotEqual(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
     }
@@ -122,19 +152,30 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
 
         await slot.Turn.WaitAsync(TestContext.Current.CancellationToken);
         var removing = range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, report.Epoch);
-        await _cluster.UntilAsync(() => Task.FromResult(slot.Checkpoints!.IsEnding)); // it was not refused, and waits for its turn
-        acceptor.Replica.WritePromise(acceptor.Replica.Promise with { PromisedEpoch = new Epoch(report.Epoch.Value + 1) });
+        // It was not refused, and waits for its turn.
+        await _cluster.UntilAsync(() => Task.FromResult(slot.Checkpoints!.IsEnding));
+        acceptor.Replica.WritePromise(
+            acceptor.Replica.Promise with
+            {
+                PromisedEpoch = new Epoch(report.Epoch.Value + 1),
+            }
+        );
         slot.Turn.Release();
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), ((await removing)!.Code, (await removing)!.Outcome));
         Assert.Equal(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
         WriteResult? written = null;
-        await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(range.Order[0], range.Keyspace, "after", "v")).Failure is null);
+        await _cluster.UntilAsync(async () =>
+            (written = await _cluster.PutAsync(range.Order[0], range.Keyspace, "after", "v")).Failure is null
+        );
         await range.UntilWholeAsync();
         await range.AssertSameStateAsync(written!.Version, atLeast: 2);
     }
 
-    /// <summary>The first bootstrap node, of all nodes: with its disk it forgot that there is a database, and must not make another.</summary>
+    /// <summary>
+    /// The first bootstrap node, of all nodes: with its disk it forgot that there is a database, and must not make
+    /// another.
+    /// </summary>
     [Fact]
     public async Task A_node_whose_data_are_gone_gets_other_replicas_and_the_rows_follow()
     {
@@ -143,23 +184,39 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         for (var i = 0; i < 50; i++)
             await range.UntilWrittenAsync(1, $"k{i}", "v");
         var database = _cluster.Service<NodeStorage>(1).Identity.DatabaseId;
-        var lost = (Range: range.Report(Wiped)!.Replica, Meta: _cluster.Service<NodeStorage>(Wiped).FindReplica(RangeId.Meta)!.Id);
+        var lost = (
+            Range: range.Report(Wiped)!.Replica,
+            Meta: _cluster.Service<NodeStorage>(Wiped).FindReplica(RangeId.Meta)!.Id
+        );
         await _cluster.StopAsync(Wiped);
         Directory.Delete(Path.Combine(_directory.Path, $"Silo_{Wiped}"), recursive: true);
 
         await _cluster.RestartAsync(Wiped);
         Assert.Equal(database, _cluster.Service<NodeStorage>(Wiped).Identity.DatabaseId);
-        await _cluster.UntilAsync(async () => await LookAsync(1) is { } meta && IsReplaced(meta.FindRange(range.Id)!, lost.Range) && IsReplaced(meta.FindRange(RangeId.Meta)!, lost.Meta));
+        await _cluster.UntilAsync(async () =>
+            await LookAsync(1) is { } meta
+            && IsReplaced(meta.FindRange(range.Id)!, lost.Range)
+            && IsReplaced(meta.FindRange(RangeId.Meta)!, lost.Meta)
+        );
 
         // What the rows say is what the logs say, and each node remembers where the meta range is now.
         MetaSnapshot rows = null!;
         await _cluster.UntilAsync(async () => await LookAsync(2) is { } meta && (rows = meta) is not null);
         await range.UntilWholeAsync();
-        Assert.Equal(rows.FindRange(range.Id)!.Replicas.ToHashSet(), range.Report(1)!.Configuration!.Voters.ToHashSet());
+        Assert.Equal(
+            rows.FindRange(range.Id)!.Replicas.ToHashSet(),
+            range.Report(1)!.Configuration!.Voters.ToHashSet()
+        );
         Assert.Equal(rows.FindRange(range.Id)!.On($"Silo_{Wiped}")!.Id, range.Report(Wiped)!.Replica);
-        await _cluster.UntilAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(node => IsReplaced(_cluster.Service<NodeStorage>(node).MetaRange, lost.Meta))));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable.Range(0, 3).All(node => IsReplaced(_cluster.Service<NodeStorage>(node).MetaRange, lost.Meta))
+            )
+        );
         WriteResult? written = null;
-        await _cluster.UntilAsync(async () => (written = await _cluster.PutAsync(Wiped, range.Keyspace, "after", "v")).Failure is null);
+        await _cluster.UntilAsync(async () =>
+            (written = await _cluster.PutAsync(Wiped, range.Keyspace, "after", "v")).Failure is null
+        );
         await range.AssertSameStateAsync(written!.Version, atLeast: 51);
     }
 
@@ -176,7 +233,9 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         }
     }
 
-    private static bool IsReplaced(RangeDescriptor row, Guid lost) => row.Replicas.Length == 3 && Array.TrueForAll(row.Replicas, replica => replica.Id != lost && replica.Id != Guid.Empty);
+    private static bool IsReplaced(RangeDescriptor row, Guid lost) =>
+        row.Replicas.Length == 3
+        && Array.TrueForAll(row.Replicas, replica => replica.Id != lost && replica.Id != Guid.Empty);
 
     /// <summary>Without its checkpoint the log has to be read from the start.</summary>
     private async Task FlipABitAsync(int node, RangeId range)

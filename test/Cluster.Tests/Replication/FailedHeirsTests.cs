@@ -38,26 +38,45 @@ public sealed class FailedHeirsTests
         Assert.Equal(5, SecondsAfterLosing(heirs));
     }
 
-    /// <summary>The clock of the pauses stands still while the better node loses. Before and after, every pause is over at once.</summary>
+    /// <summary>
+    /// The clock of the pauses stands still while the better node loses. Before and after, every pause is over at once.
+    /// </summary>
     [LongFact]
     public async Task A_leader_keeps_its_range_after_a_better_node_has_lost_the_election()
     {
         var votes = new LostVotes();
         _time.AutoAdvanceAmount = TimeSpan.FromMinutes(2);
         using var directory = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) =>
-            services.AddSingleton<IIncomingGrainCallFilter>(votes).AddSingleton(new FailedHeirs(_time)));
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(votes).AddSingleton(new FailedHeirs(_time))
+        );
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var (best, others) = (range.Order[0], range.Order[1..]);
-        int Handovers(int node) => cluster.Nodes[node].Events.Events.Count(logged => logged.Message == $"range {range.Id}: handing leadership to node Silo_{best}");
-        bool Keeps(int node) => range.Leads(node) && cluster.Service<FailedHeirs>(node).MustWait(range.Id, $"Silo_{best}");
+        int Handovers(int node) =>
+            cluster
+                .Nodes[node]
+                .Events.Events.Count(logged =>
+                    logged.Message == $"range {range.Id}: handing leadership to node Silo_{best}"
+                );
+        bool Keeps(int node) =>
+            range.Leads(node) && cluster.Service<FailedHeirs>(node).MustWait(range.Id, $"Silo_{best}");
 
         (votes.Loser, _time.AutoAdvanceAmount) = (($"Silo_{best}", range.Id), TimeSpan.Zero);
         await range.ReleaseAsync(best);
-        await cluster.UntilAsync(async () => await cluster.Service<LeaderHandover>(others[0]).AskAsync(range.Id, $"Silo_{others[0]}", CancellationToken.None) && Keeps(others[0]));
+        await cluster.UntilAsync(async () =>
+            await cluster
+                .Service<LeaderHandover>(others[0])
+                .AskAsync(range.Id, $"Silo_{others[0]}", CancellationToken.None) && Keeps(others[0])
+        );
         var (handovers, comparisons) = (Handovers(others[0]), votes.ClockComparisons);
         await range.UntilWrittenAsync(others[1], "meanwhile", "value");
-        await cluster.UntilAsync(() => Task.FromResult(votes.ClockComparisons > comparisons + 18)); // six a second, and a leader may try once a second
+        // Six a second, and a leader may try once a second.
+        await cluster.UntilAsync(() => Task.FromResult(votes.ClockComparisons > comparisons + 18));
         Assert.Equal(handovers, Handovers(others[0]));
 
         (votes.Loser, _time.AutoAdvanceAmount) = (null, TimeSpan.FromMinutes(2));
@@ -86,8 +105,13 @@ public sealed class FailedHeirsTests
         {
             if (context.MethodName == nameof(INodeGrain.GetMetaKnowledgeAsync))
                 Interlocked.Increment(ref _clockComparisons);
-            var isLost = context.MethodName == nameof(IReplicaGrain.PromiseAsync)
-                && Loser == (((PromiseRequest)context.Request.GetArgument(0)!).Candidate.Node, ReplicaKey.Parse(context.TargetId.Key.ToString()).Range);
+            var isLost =
+                context.MethodName == nameof(IReplicaGrain.PromiseAsync)
+                && Loser
+                    == (
+                        ((PromiseRequest)context.Request.GetArgument(0)!).Candidate.Node,
+                        ReplicaKey.Parse(context.TargetId.Key.ToString()).Range
+                    );
             return isLost ? throw new TimeoutException() : context.Invoke();
         }
     }

@@ -19,7 +19,14 @@ public sealed class ThreeNodes : IAsyncLifetime
     internal GrainDbCluster Cluster { get; private set; } = null!;
 
     public async ValueTask InitializeAsync() =>
-        Cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), Network, buriesFast: false, (_, services) => services.AddPatientLeaders());
+        Cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            Network,
+            buriesFast: false,
+            (_, services) => services.AddPatientLeaders()
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -55,9 +62,15 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         var written = await PutAtAllAsync(range, _cluster.Keys(1));
 
         Assert.Null(written.Failure);
-        Assert.Equal(["Silo_0", "Silo_1", "Silo_2"], written.Replicas.Select(vote => vote.Node).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["Silo_0", "Silo_1", "Silo_2"],
+            written.Replicas.Select(vote => vote.Node).Order(StringComparer.Ordinal)
+        );
         Assert.All(written.Replicas, vote => Assert.Equal(ReplicaReply.Ok, vote.Reply));
-        Assert.True(range.IsSettled() || range.Order.All(node => range.Report(node)!.Lsn >= written.Replicas.Min(vote => vote.Lsn)));
+        Assert.True(
+            range.IsSettled()
+                || range.Order.All(node => range.Report(node)!.Lsn >= written.Replicas.Min(vote => vote.Lsn))
+        );
     }
 
     [Fact]
@@ -78,7 +91,9 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
             foreach (var level in levels)
             {
                 ReadResult? read = null;
-                await _cluster.UntilAsync(async () => (read = await _cluster.GetAsync(node, range.Keyspace, "k", consistency: level)).Failure is null);
+                await _cluster.UntilAsync(async () =>
+                    (read = await _cluster.GetAsync(node, range.Keyspace, "k", consistency: level)).Failure is null
+                );
                 Assert.Equal((ReplicaRole.Follower, $"Silo_{node}"), (read!.ServedBy!.Role, read.ServedBy.Node));
                 Assert.Equal(written.Version, read.Version);
                 Assert.Equal("v", Encoding.UTF8.GetString(read.Value.Span));
@@ -97,9 +112,12 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
             await load.ProgressAsync(5);
             try
             {
-                await _cluster.View(0).TransferLeaderAsync(range.Id, $"Silo_{target}", TestContext.Current.CancellationToken);
+                await _cluster
+                    .View(0)
+                    .TransferLeaderAsync(range.Id, $"Silo_{target}", TestContext.Current.CancellationToken);
             }
-            catch (GrainDbException exception) when (exception.Failure.Detail.Contains("leadership goes there when it has", StringComparison.Ordinal))
+            catch (GrainDbException exception)
+                when (exception.Failure.Detail.Contains("leadership goes there when it has", StringComparison.Ordinal))
             {
                 // A leader whose heartbeats were late hands over later.
             }
@@ -111,7 +129,8 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
 
         await load.ProgressAsync(5);
         await load.StopAsync();
-        await _cluster.UntilAsync(() => Task.FromResult(range.Leads(range.Order[1]))); // it stays, or comes back after a late heartbeat
+        // It stays, or comes back after a late heartbeat.
+        await _cluster.UntilAsync(() => Task.FromResult(range.Leads(range.Order[1])));
         Assert.Empty(load.Failed.Select(write => write.Result.Failure));
         await load.AssertTrueAsync(0);
     }
@@ -127,18 +146,25 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         var time = _cluster.Service<TimeProvider>(old);
         var began = time.GetTimestamp();
         await range.Host(old).HandOverAsync(leader, heir);
-        var result = await _cluster.Service<LeaderCampaign>(old).RunAsync(range.Id, DispatchProxy.Create<IGrainContext, NoActivation>());
+        var result = await _cluster
+            .Service<LeaderCampaign>(old)
+            .RunAsync(range.Id, DispatchProxy.Create<IGrainContext, NoActivation>());
 
-        Assert.SkipWhen(time.GetElapsedTime(began) >= LeaderCampaign.HeirsTurn, "the machine stood still for the heir's whole turn");
+        Assert.SkipWhen(
+            time.GetElapsedTime(began) >= LeaderCampaign.HeirsTurn,
+            "the machine stood still for the heir's whole turn"
+        );
         Assert.Equal((null, heir), (result.Leader, result.SuggestedLeader));
     }
 
-    private static async Task<WriteResult> PutAtAllAsync(WatchedRange range, Interfaces.Keys.IKeyValueStore keys) => await keys.WriteAsync(
-        range.Keyspace,
-        new KeyWrite("all"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", default, null),
-        new WriteOptions(WriteLevel.All, null),
-        GrainDbCluster.Timeout,
-        TestContext.Current.CancellationToken);
+    private static async Task<WriteResult> PutAtAllAsync(WatchedRange range, Interfaces.Keys.IKeyValueStore keys) =>
+        await keys.WriteAsync(
+            range.Keyspace,
+            new KeyWrite("all"u8.ToArray(), WriteKind.Put, "v"u8.ToArray(), "text/plain", default, null),
+            new WriteOptions(WriteLevel.All, null),
+            GrainDbCluster.Timeout,
+            TestContext.Current.CancellationToken
+        );
 
 #pragma warning disable CA1852 // A dispatch proxy's base must be open: the proxy derives from it.
     internal class NoActivation : DispatchProxy

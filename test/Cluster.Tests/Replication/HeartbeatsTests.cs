@@ -17,7 +17,10 @@ public sealed class HeartbeatsTests
         var heartbeats = new Heartbeats(() => node);
         var calls = await OccupyAsync(node, heartbeats);
 
-        var others = Enumerable.Range(2, 5).Select(range => heartbeats.SendAsync(new RangeId(range), Heartbeat(range))).ToList();
+        var others = Enumerable
+            .Range(2, 5)
+            .Select(range => heartbeats.SendAsync(new RangeId(range), Heartbeat(range)))
+            .ToList();
         calls[0].Answer();
         (await node.NextCallAsync()).Answer();
 
@@ -109,36 +112,49 @@ public sealed class HeartbeatsTests
         return calls;
     }
 
-    private static AppendRequest Heartbeat(int lsn) => new()
-    {
-        Replica = Guid.Empty,
-        Epoch = new Epoch(1),
-        Leader = Candidate.None,
-        PrevLsn = new Lsn((ulong)lsn),
-    };
+    private static AppendRequest Heartbeat(int lsn) =>
+        new()
+        {
+            Replica = Guid.Empty,
+            Epoch = new Epoch(1),
+            Leader = Candidate.None,
+            PrevLsn = new Lsn((ulong)lsn),
+        };
 
     /// <summary>A call that waits for what the test makes of it.</summary>
     private sealed class Call(RangeHeartbeat[] heartbeats)
     {
-        private readonly TaskCompletionSource<AppendAnswer[]> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<AppendAnswer[]> _answer = new(
+            TaskCreationOptions.RunContinuationsAsynchronously
+        );
 
         public int Length => heartbeats.Length;
 
         public Task<AppendAnswer[]> Result => _answer.Task;
 
-        public void Answer(int? count = null) => _answer.SetResult(
-            [.. heartbeats.Take(count ?? heartbeats.Length).Select(heartbeat => new AppendAnswer { Outcome = AppendOutcome.Accepted, DurableLsn = heartbeat.Append.PrevLsn })]);
+        public void Answer(int? count = null) =>
+            _answer.SetResult([
+                .. heartbeats
+                    .Take(count ?? heartbeats.Length)
+                    .Select(heartbeat => new AppendAnswer
+                    {
+                        Outcome = AppendOutcome.Accepted,
+                        DurableLsn = heartbeat.Append.PrevLsn,
+                    }),
+            ]);
 
         public void Fail(Exception exception) => _answer.SetException(exception);
     }
 
     private sealed class FakeNode : INodeGrain
     {
-        private readonly System.Threading.Channels.Channel<Call> _arrived = System.Threading.Channels.Channel.CreateUnbounded<Call>();
+        private readonly System.Threading.Channels.Channel<Call> _arrived =
+            System.Threading.Channels.Channel.CreateUnbounded<Call>();
 
         public List<Call> Calls { get; } = [];
 
-        public async Task<Call> NextCallAsync() => await _arrived.Reader.ReadAsync(TestContext.Current.CancellationToken);
+        public async Task<Call> NextCallAsync() =>
+            await _arrived.Reader.ReadAsync(TestContext.Current.CancellationToken);
 
         public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats)
         {
@@ -150,7 +166,8 @@ public sealed class HeartbeatsTests
 
         public Task<Failure?> CreateReplicasAsync(ReplicaCreation creation) => throw new NotSupportedException();
 
-        public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) => throw new NotSupportedException();
+        public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
+            throw new NotSupportedException();
 
         public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) => throw new NotSupportedException();
 
@@ -158,9 +175,11 @@ public sealed class HeartbeatsTests
 
         public Task RetireReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
 
-        public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) => throw new NotSupportedException();
+        public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) =>
+            throw new NotSupportedException();
 
-        public Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction) => throw new NotSupportedException();
+        public Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction) =>
+            throw new NotSupportedException();
 
         public Task<HintAnswer> StoreHintAsync(Hint hint) => throw new NotSupportedException();
 

@@ -20,7 +20,14 @@ public sealed class LostNodeTests : IAsyncLifetime
     }
 
     private Task<GrainDbCluster> StartAsync() =>
-        GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true, (_, services) => services.AddPatientLeaders());
+        GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true,
+            (_, services) => services.AddPatientLeaders()
+        );
 
     [Fact]
     public async Task A_killed_leader_takes_nothing_acknowledged_along_and_leads_again_when_it_is_back()
@@ -68,7 +75,8 @@ public sealed class LostNodeTests : IAsyncLifetime
     public async Task All_nodes_killed_at_once_come_back_with_everything()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");
-        var load = new WriteLoad(_cluster, range.Keyspace, TimeSpan.FromSeconds(2), 0, 1, 2); // the last writes wait all their time for a leader
+        // The last writes wait all their time for a leader.
+        var load = new WriteLoad(_cluster, range.Keyspace, TimeSpan.FromSeconds(2), 0, 1, 2);
         await load.ProgressAsync(50);
         foreach (var node in range.Order)
             _cluster.CrashFiles(node);

@@ -43,7 +43,8 @@ public sealed class ReturnedNodesTests
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
         var readings = _time.Readings;
-        await cluster.UntilAsync(() => Task.FromResult(_time.Readings > readings + 20 || range.Leads(best))); // a leader reads it whenever it would hand over
+        // A leader reads it whenever it would hand over.
+        await cluster.UntilAsync(() => Task.FromResult(_time.Readings > readings + 20 || range.Leads(best)));
         Assert.False(range.Leads(best));
 
         _time.Advance(ReturnedNodes.SettlingTime);
@@ -68,7 +69,14 @@ public sealed class ReturnedNodesTests
     }
 
     private Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
-        GrainDbCluster.StartAsync(directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, (_, services) => services.AddSingleton(new ReturnedNodes(_time)));
+        GrainDbCluster.StartAsync(
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            (_, services) => services.AddSingleton(new ReturnedNodes(_time))
+        );
 
     /// <summary>The second node leads afterwards, and the first one has missed a write.</summary>
     private static async Task RestartBestAsync(GrainDbCluster cluster, WatchedRange range)

@@ -33,7 +33,17 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         {
             await range.UntilWrittenAsync(node, $"old{node}", "v");
             transactions[node] = await BeginAsync(node);
-            Assert.Null(await Cluster.Transactions(node).WriteAsync(transactions[node], range.Keyspace, Put($"committed{node}"), GrainDbCluster.Timeout, Token));
+            Assert.Null(
+                await Cluster
+                    .Transactions(node)
+                    .WriteAsync(
+                        transactions[node],
+                        range.Keyspace,
+                        Put($"committed{node}"),
+                        GrainDbCluster.Timeout,
+                        Token
+                    )
+            );
         }
 
         // One write is committed, and only its answer is lost.
@@ -44,7 +54,9 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         {
             _nodes.Network.CutOneWay($"Silo_{leader}", $"Silo_{outsider}");
             unanswered = Cluster.PutAsync(outsider, range.Keyspace, "once", "v", Absent);
-            await Cluster.UntilAsync(async () => !(committed = (await Cluster.GetAsync(leader, range.Keyspace, "once")).Version).IsZero);
+            await Cluster.UntilAsync(async () =>
+                !(committed = (await Cluster.GetAsync(leader, range.Keyspace, "once")).Version).IsZero
+            );
             Assert.False(unanswered.IsCompleted);
 
             _nodes.Silence(leader);
@@ -59,8 +71,18 @@ public sealed class SilentLeaderTests : IAsyncDisposable
 
         // The silent node's part of the grain directory has about a quarter of all ids.
         await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => BeginAsync(outsider)));
-        foreach (var key in others.SelectMany(node => new[] { $"put{node}", $"new{node}", $"count{node}", $"committed{node}" }).Append("once"))
-            Assert.Single((await Cluster.Keys(outsider).HistoryAsync(range.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, Token)).Versions);
+        foreach (
+            var key in others
+                .SelectMany(node => new[] { $"put{node}", $"new{node}", $"count{node}", $"committed{node}" })
+                .Append("once")
+        )
+            Assert.Single(
+                (
+                    await Cluster
+                        .Keys(outsider)
+                        .HistoryAsync(range.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, Token)
+                ).Versions
+            );
     }
 
     [Fact]
@@ -69,9 +91,14 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         await _nodes.StartAsync(nodes: 4);
         await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
         var range = new WatchedRange(Cluster, "", Cluster.Service<MetaCache>(0).MetaRange);
-        var (leader, follower, outsider) = (range.Order[0], range.Order[1], Enumerable.Range(0, 4).Except(range.Order).Single());
+        var (leader, follower, outsider) = (
+            range.Order[0],
+            range.Order[1],
+            Enumerable.Range(0, 4).Except(range.Order).Single()
+        );
         var based = await Cluster.Service<MetaRequests>(follower).RefreshAsync(Token);
-        Task reading, writing;
+        Task reading,
+            writing;
         using (await range.HoldLeaderAsync())
         {
             _nodes.Silence(leader);
@@ -104,11 +131,18 @@ public sealed class SilentLeaderTests : IAsyncDisposable
         await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => BeginAsync(others[1])));
     }
 
-    private static KeyWrite Put(string key) => new(Encoding.UTF8.GetBytes(key), WriteKind.Put, "1"u8.ToArray(), "text/plain", default, null);
+    private static KeyWrite Put(string key) =>
+        new(Encoding.UTF8.GetBytes(key), WriteKind.Put, "1"u8.ToArray(), "text/plain", default, null);
 
     private async Task<TransactionId> BeginAsync(int node)
     {
-        var begun = await Cluster.Transactions(node).BeginAsync(new TransactionOptions(null, false, default, TimeSpan.FromSeconds(60)), GrainDbCluster.Timeout, Token);
+        var begun = await Cluster
+            .Transactions(node)
+            .BeginAsync(
+                new TransactionOptions(null, false, default, TimeSpan.FromSeconds(60)),
+                GrainDbCluster.Timeout,
+                Token
+            );
         Assert.Null(begun.Failure);
         return begun.Id;
     }
@@ -118,16 +152,38 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     {
         var (keys, transactions, timeout) = (Cluster.Keys(node), Cluster.Transactions(node), GrainDbCluster.Timeout);
         var delete = Put($"old{node}") with { Kind = WriteKind.Delete, Value = default };
-        var count = new TransactRequest { Writes = [new TransactWrite(keyspace, Put($"count{node}") with { Value = default }, Increment: 1)] };
+        var count = new TransactRequest
+        {
+            Writes = [new TransactWrite(keyspace, Put($"count{node}") with { Value = default }, Increment: 1)],
+        };
         return
         [
             CheckAsync(Cluster.PutAsync(node, keyspace, $"put{node}", "v"), put => Assert.Null(put.Failure)),
             CheckAsync(Cluster.PutAsync(node, keyspace, $"new{node}", "v", Absent), put => Assert.Null(put.Failure)),
-            CheckAsync(Cluster.PutAsync(node, keyspace, "first", "v", Absent), put => Assert.Equal(ErrorCode.VersionMismatch, put.Failure?.Code)),
-            CheckAsync(keys.WriteAsync(keyspace, delete, new WriteOptions(WriteLevel.Quorum, null), timeout, Token).AsTask(), done => Assert.Equal((null, true), (done.Failure, done.Existed))),
-            CheckAsync(Cluster.GetAsync(node, keyspace, "first"), read => Assert.True(read.Found, read.Failure?.Detail)),
-            CheckAsync(keys.ScanAsync(keyspace, new ScanQuery(default, null, default, 10, false, false, null), default, timeout, Token).AsTask(), page => Assert.NotEmpty(page.Items)),
-            CheckAsync(transactions.TransactAsync(count, timeout, Token).AsTask(), done => Assert.Equal([1], done.Increments)),
+            CheckAsync(Cluster.PutAsync(node, keyspace, "first", "v", Absent), put =>
+                Assert.Equal(ErrorCode.VersionMismatch, put.Failure?.Code)
+            ),
+            CheckAsync(
+                keys.WriteAsync(keyspace, delete, new WriteOptions(WriteLevel.Quorum, null), timeout, Token).AsTask(),
+                done => Assert.Equal((null, true), (done.Failure, done.Existed))
+            ),
+            CheckAsync(Cluster.GetAsync(node, keyspace, "first"), read =>
+                Assert.True(read.Found, read.Failure?.Detail)
+            ),
+            CheckAsync(
+                keys.ScanAsync(
+                        keyspace,
+                        new ScanQuery(default, null, default, 10, false, false, null),
+                        default,
+                        timeout,
+                        Token
+                    )
+                    .AsTask(),
+                page => Assert.NotEmpty(page.Items)
+            ),
+            CheckAsync(transactions.TransactAsync(count, timeout, Token).AsTask(), done =>
+                Assert.Equal([1], done.Increments)
+            ),
             CheckAsync(transactions.CommitAsync(transaction, null, timeout, Token), done => Assert.Null(done.Failure)),
         ];
 

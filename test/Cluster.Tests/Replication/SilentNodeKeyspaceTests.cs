@@ -11,7 +11,13 @@ namespace GrainDb.Cluster.Tests.Replication;
 /// <summary>Keyspaces come and go without a node that is silent.</summary>
 public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 {
-    private static readonly KeyspaceDescriptor Going = new() { Name = "going", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash };
+    private static readonly KeyspaceDescriptor Going = new()
+    {
+        Name = "going",
+        Partitions = 3,
+        Family = KeyspaceFamily.Eventual,
+        Partitioning = KeyspacePartitioning.Hash,
+    };
 
     private readonly UnburiedCluster _nodes = new();
 
@@ -30,7 +36,13 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         KeyspaceDescriptor[] keyspaces =
         [
             new() { Name = "strong" },
-            new() { Name = "eventual", Partitions = 3, Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash },
+            new()
+            {
+                Name = "eventual",
+                Partitions = 3,
+                Family = KeyspaceFamily.Eventual,
+                Partitioning = KeyspacePartitioning.Hash,
+            },
         ];
         foreach (var keyspace in keyspaces)
             await Cluster.Keyspaces(0).CreateAsync(keyspace, Token);
@@ -43,7 +55,9 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         Assert.All(keyspaces, keyspace => Assert.Null(view.FindKeyspace(keyspace.Name)));
     }
 
-    /// <summary>The replicas are retired first, as by a node that was faster, so this node's closing cannot succeed.</summary>
+    /// <summary>
+    /// The replicas are retired first, as by a node that was faster, so this node's closing cannot succeed.
+    /// </summary>
     [Fact]
     public async Task A_deletion_ends_when_another_node_has_closed_the_ranges()
     {
@@ -54,10 +68,14 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         var map = view.FindKeyspace("going")!;
         await Cluster.Service<KeyspaceReplicas>(1).RetireAsync(view, map, Token);
         var deleting = Cluster.Keyspaces(0).DeleteAsync("going", Token);
-        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<MetaCache>(0).Current!.FindKeyspace("going")!.IsGoing));
+        await Cluster.UntilAsync(() =>
+            Task.FromResult(Cluster.Service<MetaCache>(0).Current!.FindKeyspace("going")!.IsGoing)
+        );
 
-        await Cluster.UntilAsync(async () => await meta.RefreshAsync(Token) is var now
-            && await meta.TryChangeAsync(now, now.Catalog, [MetaChange.Put(map.Keyspace, KeyspaceState.Closed)], Token));
+        await Cluster.UntilAsync(async () =>
+            await meta.RefreshAsync(Token) is var now
+            && await meta.TryChangeAsync(now, now.Catalog, [MetaChange.Put(map.Keyspace, KeyspaceState.Closed)], Token)
+        );
 
         await deleting;
         Assert.Null((await meta.RefreshAsync(Token)).FindKeyspace("going"));
@@ -79,9 +97,11 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     [Fact]
     public async Task The_failure_of_a_node_that_answers_does_not_wait_for_a_silent_one()
     {
-        await _nodes.StartAsync(3, services => services
-            .AddSingleton<IIncomingGrainCallFilter>(new FirstRetirementFails("Silo_1"))
-            .AddSingleton<IOutgoingGrainCallFilter>(new RetirementNeverEnds("Silo_2")));
+        await _nodes.StartAsync(3, services =>
+            services
+                .AddSingleton<IIncomingGrainCallFilter>(new FirstRetirementFails("Silo_1"))
+                .AddSingleton<IOutgoingGrainCallFilter>(new RetirementNeverEnds("Silo_2"))
+        );
         await Cluster.Keyspaces(0).CreateAsync(Going, Token);
         var view = await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
         _nodes.Silence(2);
@@ -107,7 +127,19 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 
         Assert.False(range.Leads(leader));
         var write = new KeyWrite("key"u8.ToArray(), WriteKind.Put, "after"u8.ToArray(), "", default, null);
-        Assert.NotNull((await Cluster.Keys(leader).WriteAsync("going", write, new WriteOptions(WriteLevel.Quorum, null), TimeSpan.FromSeconds(2), Token)).Failure);
+        Assert.NotNull(
+            (
+                await Cluster
+                    .Keys(leader)
+                    .WriteAsync(
+                        "going",
+                        write,
+                        new WriteOptions(WriteLevel.Quorum, null),
+                        TimeSpan.FromSeconds(2),
+                        Token
+                    )
+            ).Failure
+        );
     }
 
     private sealed class FirstRetirementFails(string node) : IIncomingGrainCallFilter
@@ -117,7 +149,9 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         public int Calls => Volatile.Read(ref _calls);
 
         public Task Invoke(IIncomingGrainCallContext context) =>
-            context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node && Interlocked.Increment(ref _calls) == 1
+            context.MethodName == nameof(INodeGrain.RetireReplicasAsync)
+            && context.TargetId.Key.ToString() == node
+            && Interlocked.Increment(ref _calls) == 1
                 ? throw new TimeoutException()
                 : context.Invoke();
     }
@@ -125,6 +159,8 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     private sealed class RetirementNeverEnds(string node) : IOutgoingGrainCallFilter
     {
         public Task Invoke(IOutgoingGrainCallContext context) =>
-            context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node ? new TaskCompletionSource().Task : context.Invoke();
+            context.MethodName == nameof(INodeGrain.RetireReplicasAsync) && context.TargetId.Key.ToString() == node
+                ? new TaskCompletionSource().Task
+                : context.Invoke();
     }
 }

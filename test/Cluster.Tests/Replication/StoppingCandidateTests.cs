@@ -16,14 +16,30 @@ public sealed class StoppingCandidateTests
         var network = new Network();
         var endless = new ReplicationOptions { CampaignTimeout = Hanging.Limit * 2 };
         await using var cluster = await GrainDbCluster.StartAsync(
-            directory, [1, 1, 1], new StorageOptions(), network, buriesFast: false,
-            (_, services) => services.AddSingleton(endless).Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false));
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            network,
+            buriesFast: false,
+            (_, services) =>
+                services
+                    .AddSingleton(endless)
+                    .Configure<ClusterMembershipOptions>(options => options.LivenessEnabled = false)
+        );
         var node = cluster.Nodes[2];
         var host = node.Services.GetRequiredService<ReplicaHost>();
-        await cluster.UntilAsync(() => Task.FromResult(host.Open.Any(slot => slot is { Leader: null, Acceptor.ExpectsLeader: true })));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(host.Open.Any(slot => slot is { Leader: null, Acceptor.ExpectsLeader: true }))
+        );
         network.Isolate(node.Name, cluster.Silos.Keys, CutKind.Reset);
-        await cluster.UntilAsync(() => Task.FromResult(
-            host.Open.Any(slot => slot is { Leader: { IsStopped: false, Epoch.Value: 0 }, Acceptor: { } acceptor } && acceptor.LeaseOverFor > TimeSpan.Zero)));
+        await cluster.UntilAsync(() =>
+            Task.FromResult(
+                host.Open.Any(slot =>
+                    slot is { Leader: { IsStopped: false, Epoch.Value: 0 }, Acceptor: { } acceptor }
+                    && acceptor.LeaseOverFor > TimeSpan.Zero
+                )
+            )
+        );
 
         cluster.Kill(node);
 

@@ -11,7 +11,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>One replicated range of a cluster, looked at from inside its nodes, so that nothing has to be reachable for a look.</summary>
+/// <summary>
+/// One replicated range of a cluster, looked at from inside its nodes, so that nothing has to be reachable for a look.
+/// </summary>
 internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, RangeDescriptor descriptor)
 {
     public string Keyspace => keyspace;
@@ -23,10 +25,15 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     /// <summary>The nodes by index, in the order in which they are to lead.</summary>
     public int[] Order => [.. descriptor.Nodes.Select(IndexOf)];
 
-    /// <summary>Makes a keyspace of one range and waits until the node that comes first in its order leads it and all have everything.</summary>
+    /// <summary>
+    /// Makes a keyspace of one range and waits until the node that comes first in its order leads it and all have
+    /// everything.
+    /// </summary>
     public static async Task<WatchedRange> CreateAsync(GrainDbCluster cluster, string keyspace)
     {
-        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = keyspace }, TestContext.Current.CancellationToken);
+        await cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = keyspace }, TestContext.Current.CancellationToken);
         return await FindAsync(cluster, keyspace);
     }
 
@@ -54,15 +61,18 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         }
     }
 
-    public static int IndexOf(string node) => int.Parse(node["Silo_".Length..], System.Globalization.CultureInfo.InvariantCulture);
+    public static int IndexOf(string node) =>
+        int.Parse(node["Silo_".Length..], System.Globalization.CultureInfo.InvariantCulture);
 
     public ReplicaHost Host(int node) => cluster.Service<ReplicaHost>(node);
 
     /// <summary>What a node says of its replica; null when it has none.</summary>
-    public ReplicaReport? Report(int node) => Array.Find(cluster.Service<NodeReplicas>(node).Report().Replicas, replica => replica.Range == Id);
+    public ReplicaReport? Report(int node) =>
+        Array.Find(cluster.Service<NodeReplicas>(node).Report().Replicas, replica => replica.Range == Id);
 
     /// <summary>Who stands or leads on a node; null when nobody does.</summary>
-    public RangeLeader? LeaderOn(int node) => Host(node).Open.Where(open => open.Range == Id).Select(open => open.Leader).SingleOrDefault();
+    public RangeLeader? LeaderOn(int node) =>
+        Host(node).Open.Where(open => open.Range == Id).Select(open => open.Leader).SingleOrDefault();
 
     /// <summary>Ends leadership on a node, where there is any, in the name of whoever has it.</summary>
     public async Task ReleaseAsync(int node)
@@ -75,12 +85,15 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     }
 
     /// <summary>Whether a node leads and a quorum lately said so.</summary>
-    public bool Leads(int node) => LeaderOn(node) is { IsStopped: false, HasLease: true } leader && leader.Epoch > Epoch.Zero;
+    public bool Leads(int node) =>
+        LeaderOn(node) is { IsStopped: false, HasLease: true } leader && leader.Epoch > Epoch.Zero;
 
     /// <summary>Waits until the node that comes first leads, and keeps it the leader.</summary>
     public Task<HeldLeader> HoldLeaderAsync() => HoldLeaderAsync([Order[0]], Order);
 
-    /// <summary>Waits until one of the candidates leads and all the nodes follow it, and keeps it their leader.</summary>
+    /// <summary>
+    /// Waits until one of the candidates leads and all the nodes follow it, and keeps it their leader.
+    /// </summary>
     /// <param name="candidates">Some of the nodes.</param>
     /// <param name="nodes">All that run and reach each other.</param>
     public async Task<HeldLeader> HoldLeaderAsync(int[] candidates, int[] nodes)
@@ -122,11 +135,17 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         return new HeldTurns(turns);
     }
 
-    /// <summary>Puts a value while the leader may change, as a client must: again if it is told that the range is unavailable or the outcome unknown. Nothing else may fail.</summary>
+    /// <summary>
+    /// Puts a value while the leader may change, as a client must: again if it is told that the range is unavailable or
+    /// the outcome unknown. Nothing else may fail.
+    /// </summary>
     public async Task UntilWrittenAsync(int node, string key, string value)
     {
         Failure? failure = null;
-        await cluster.UntilAsync(async () => (failure = (await cluster.PutAsync(node, keyspace, key, value)).Failure) is not { Code: ErrorCode.Unavailable or ErrorCode.OutcomeUnknown });
+        await cluster.UntilAsync(async () =>
+            (failure = (await cluster.PutAsync(node, keyspace, key, value)).Failure)
+                is not { Code: ErrorCode.Unavailable or ErrorCode.OutcomeUnknown }
+        );
         Assert.Null(failure);
     }
 
@@ -135,20 +154,32 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     {
         var reports = (nodes.Length > 0 ? nodes : Order).Select(Report).ToList();
         var last = reports.Max(report => report?.Lsn ?? default);
-        return reports.TrueForAll(report => report is { State: ReplicaState.Member } && report.Lsn == last && report.Applied == last);
+        return reports.TrueForAll(report =>
+            report is { State: ReplicaState.Member } && report.Lsn == last && report.Applied == last
+        );
     }
 
     /// <summary>What every node has of it and who leads, for a person.</summary>
     public override string ToString() =>
-        string.Join("; ", Order.Select(
-            node => $"node {node}: {Report(node)?.State} lsn {Report(node)?.Lsn} applied {Report(node)?.Applied}{(Leads(node) ? " leads" : "")}"));
+        string.Join(
+            "; ",
+            Order.Select(node =>
+                $"node {node}: {Report(node)?.State} lsn {Report(node)?.Lsn} applied "
+                + $"{Report(node)?.Applied}{(Leads(node) ? " leads" : "")}"
+            )
+        );
 
-    /// <summary>Waits until the range is as it shall be when nothing is wrong and somebody uses it: the node that comes first leads, and all have everything.</summary>
+    /// <summary>
+    /// Waits until the range is as it shall be when nothing is wrong and somebody uses it: the node that comes first
+    /// leads, and all have everything.
+    /// </summary>
     public async Task UntilWholeAsync()
     {
         try
         {
-            await cluster.UntilAsync(async () => (await cluster.GetAsync(Order[0], keyspace, "first")).Failure is null && IsSettled() && Leads(Order[0]));
+            await cluster.UntilAsync(async () =>
+                (await cluster.GetAsync(Order[0], keyspace, "first")).Failure is null && IsSettled() && Leads(Order[0])
+            );
         }
         catch (TimeoutException exception)
         {
@@ -162,11 +193,25 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         var replica = cluster.Service<IGrainFactory>(node).GetGrain<IReplicaGrain>($"{Id}@Silo_{node}");
         var found = new List<ScanItem>();
         var alone = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true);
-        for (byte[]? start = []; start is not null;)
+        for (byte[]? start = []; start is not null; )
         {
-            var scan = new RangeScan(start, null, at, KeyLimits.MaxScanLimit, false, false, KeyLimits.MaxScanPageBytes, null, descriptor.Generation) { Consistency = alone };
+            var scan = new RangeScan(
+                start,
+                null,
+                at,
+                KeyLimits.MaxScanLimit,
+                false,
+                false,
+                KeyLimits.MaxScanPageBytes,
+                null,
+                descriptor.Generation
+            )
+            {
+                Consistency = alone,
+            };
             ScanResult page = null!;
-            await cluster.UntilAsync(async () => (page = await replica.ScanAsync(scan)).Failure is null); // time has to be closed up to there
+            // Time has to be closed up to there.
+            await cluster.UntilAsync(async () => (page = await replica.ScanAsync(scan)).Failure is null);
             found.AddRange(page.Items);
             start = page.ResumeKey;
         }
@@ -179,7 +224,11 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     {
         var states = new List<string[]>();
         foreach (var node in Order)
-            states.Add([.. (await StateOnAsync(node, at)).Select(item => $"{Convert.ToHexString(item.Key.Span)} {item.Version} {Convert.ToHexString(item.Value.Span)}")]);
+            states.Add([
+                .. (await StateOnAsync(node, at)).Select(item =>
+                    $"{Convert.ToHexString(item.Key.Span)} {item.Version} {Convert.ToHexString(item.Value.Span)}"
+                ),
+            ]);
         Assert.True(states[0].Length >= atLeast, $"{states[0].Length} keys");
         Assert.All(states, state => Assert.Equal(states[0], state));
     }

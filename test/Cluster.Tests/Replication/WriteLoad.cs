@@ -6,7 +6,9 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
-/// <summary>Writers that put one new key after the other through their nodes, and remember what became of each.</summary>
+/// <summary>
+/// Writers that put one new key after the other through their nodes, and remember what became of each.
+/// </summary>
 internal sealed class WriteLoad
 {
     /// <summary>What a client does between two writes: leaves the cores to others.</summary>
@@ -25,9 +27,7 @@ internal sealed class WriteLoad
     /// <param name="keyspace">Where to.</param>
     /// <param name="nodes">One writer through each.</param>
     public WriteLoad(GrainDbCluster cluster, string keyspace, params int[] nodes)
-        : this(cluster, keyspace, GrainDbCluster.Timeout, nodes)
-    {
-    }
+        : this(cluster, keyspace, GrainDbCluster.Timeout, nodes) { }
 
     /// <summary>The same with another time limit for each write.</summary>
     public WriteLoad(GrainDbCluster cluster, string keyspace, TimeSpan timeout, params int[] nodes)
@@ -38,16 +38,20 @@ internal sealed class WriteLoad
         _writers = Task.WhenAll(nodes.Select((node, writer) => Task.Run(() => WriteAsync(node, $"w{writer}"))));
     }
 
-    public IReadOnlyList<(string Key, WriteResult Result)> Acknowledged => [.. _done.Where(write => write.Result.Failure is null)];
+    public IReadOnlyList<(string Key, WriteResult Result)> Acknowledged =>
+        [.. _done.Where(write => write.Result.Failure is null)];
 
-    public IReadOnlyList<(string Key, WriteResult Result)> Failed => [.. _done.Where(write => write.Result.Failure is not null)];
+    public IReadOnlyList<(string Key, WriteResult Result)> Failed =>
+        [.. _done.Where(write => write.Result.Failure is not null)];
 
     /// <summary>Waits until so many writes that begin after this call are acknowledged.</summary>
     public async Task ProgressAsync(int writes)
     {
         var target = Acknowledged.Count + writes;
         var begun = Interlocked.Read(ref _begun);
-        await _cluster.UntilAsync(() => Task.FromResult(Interlocked.Read(ref _acknowledged) > begun && Acknowledged.Count >= target));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(Interlocked.Read(ref _acknowledged) > begun && Acknowledged.Count >= target)
+        );
     }
 
     public Task StopAsync()
@@ -56,7 +60,9 @@ internal sealed class WriteLoad
         return _writers;
     }
 
-    /// <summary>What was acknowledged is there, as it was acknowledged; what is said not to have happened is not.</summary>
+    /// <summary>
+    /// What was acknowledged is there, as it was acknowledged; what is said not to have happened is not.
+    /// </summary>
     public Task AssertTrueAsync(int node) => AssertTrueAsync(_cluster, node);
 
     /// <summary>The same of a cluster that came after.</summary>
@@ -72,7 +78,10 @@ internal sealed class WriteLoad
         }
 
         foreach (var (key, _) in Failed.Where(write => write.Result.Failure!.Outcome == Outcome.NotApplied))
-            Assert.False((await cluster.GetAsync(node, _keyspace, key)).Found, $"{key} is there, and was said not to be");
+            Assert.False(
+                (await cluster.GetAsync(node, _keyspace, key)).Found,
+                $"{key} is there, and was said not to be"
+            );
     }
 
     private async Task WriteAsync(int node, string writer)
@@ -81,8 +90,23 @@ internal sealed class WriteLoad
         {
             var number = Interlocked.Increment(ref _begun);
             var key = $"{writer}-{i}";
-            var write = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(key), "text/plain", default, null);
-            var result = await _cluster.Keys(node).WriteAsync(_keyspace, write, new WriteOptions(WriteLevel.Quorum, null), _timeout, TestContext.Current.CancellationToken);
+            var write = new KeyWrite(
+                Encoding.UTF8.GetBytes(key),
+                WriteKind.Put,
+                Encoding.UTF8.GetBytes(key),
+                "text/plain",
+                default,
+                null
+            );
+            var result = await _cluster
+                .Keys(node)
+                .WriteAsync(
+                    _keyspace,
+                    write,
+                    new WriteOptions(WriteLevel.Quorum, null),
+                    _timeout,
+                    TestContext.Current.CancellationToken
+                );
             _done.Enqueue((key, result));
             if (result.Failure is null)
                 Raise(number);

@@ -19,7 +19,13 @@ public sealed class LostNodeTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _cluster = await GrainDbCluster.StartAsync(
-            _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true, (_, services) => services.AddSingleton<ISagaService>(_service));
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true,
+            (_, services) => services.AddSingleton<ISagaService>(_service)
+        );
         _client = new SagaClient(_cluster);
         await _client.DefineAsync("four", SagaClient.Definition);
     }
@@ -50,7 +56,8 @@ public sealed class LostNodeTests : IAsyncLifetime
 
         var saga = await _client.EndAsync(0, "killed");
         Assert.Equal("completed", saga.Summary.Status);
-        Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 4); // a stand-in, and both nodes that are left may activate it while the membership changes
+        // A stand-in, and both nodes that are left may activate it while the membership changes.
+        Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 4);
         Assert.Single(await _client.HistoryAsync(1, "killed"), row => row == "stepScheduled second");
     }
 
@@ -74,7 +81,8 @@ public sealed class LostNodeTests : IAsyncLifetime
 
         await _cluster.StopAsync(2);
 
-        Assert.Equal(ErrorCode.Unavailable, (await waiting).Failure?.Code); // an answer: a silo that gives up on its grains sends none
+        // An answer: a silo that gives up on its grains sends none.
+        Assert.Equal(ErrorCode.Unavailable, (await waiting).Failure?.Code);
         Assert.Equal("completed", (await _client.EndAsync(0, "waited-for")).Summary.Status);
     }
 
@@ -82,9 +90,16 @@ public sealed class LostNodeTests : IAsyncLifetime
     public async Task Killed_while_many_are_under_way_each_ends_all_or_nothing_without_help()
     {
         const int Sagas = 60;
-        _service.Scripts["pivot"] = (call, _) => Task.FromResult<SagaCallResult?>(
-            int.Parse(call.Saga.AsSpan("load-".Length), System.Globalization.CultureInfo.InvariantCulture) % 3 == 0 ? new(SagaCallStatus.Rejected, default, "no") : null);
-        var starts = Enumerable.Range(0, Sagas).Select(index => StartUntilItIsAsync(index % 2, $"load-{index}")).ToList();
+        _service.Scripts["pivot"] = (call, _) =>
+            Task.FromResult<SagaCallResult?>(
+                int.Parse(call.Saga.AsSpan("load-".Length), System.Globalization.CultureInfo.InvariantCulture) % 3 == 0
+                    ? new(SagaCallStatus.Rejected, default, "no")
+                    : null
+            );
+        var starts = Enumerable
+            .Range(0, Sagas)
+            .Select(index => StartUntilItIsAsync(index % 2, $"load-{index}"))
+            .ToList();
         await _cluster.UntilAsync(() => Task.FromResult(_service.Calls.Count >= Sagas / 2));
 
         _cluster.Crash(2);
@@ -95,9 +110,14 @@ public sealed class LostNodeTests : IAsyncLifetime
             var id = $"load-{index}";
             SagaView? saga = null;
             await _cluster.UntilAsync(async () =>
-                (await _cluster.Sagas(index % 2)
-                    .FindAsync(id, SagaClient.Wait, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)) is { Saga.Summary.HasEnded: true } answer
-                && (saga = answer.Saga) is not null);
+                (
+                    await _cluster
+                        .Sagas(index % 2)
+                        .FindAsync(id, SagaClient.Wait, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)
+                )
+                    is { Saga.Summary.HasEnded: true } answer
+                && (saga = answer.Saga) is not null
+            );
             Assert.Equal(index % 3 == 0 ? "compensated" : "completed", saga!.Summary.Status);
             Assert.All(saga.Steps, step => Assert.Equal(index % 3 != 0, _service.HasEffect(id, step.Name)));
         }
@@ -120,7 +140,8 @@ public sealed class LostNodeTests : IAsyncLifetime
         for (var node = 0; node < 3; node++)
             await _cluster.StartAgainAsync(node);
 
-        await _cluster.UntilAsync(() => Task.FromResult(_service.HasEffect("slept", "last"))); // a request for the saga would wake it
+        // A request for the saga would wake it.
+        await _cluster.UntilAsync(() => Task.FromResult(_service.HasEffect("slept", "last")));
         Assert.Equal("completed", (await _client.EndAsync(1, "slept")).Summary.Status);
     }
 

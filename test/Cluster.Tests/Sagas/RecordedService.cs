@@ -8,7 +8,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Cluster.Tests.Sagas;
 
 /// <summary>
-/// A service that keeps the participant protocol, in memory that the nodes of a test share and that outlives them, and does at each call what the test says: by default it has its effect.
+/// A service that keeps the participant protocol, in memory that the nodes of a test share and that outlives them, and
+/// does at each call what the test says: by default it has its effect.
 /// </summary>
 internal sealed class RecordedService : ISagaService
 {
@@ -22,7 +23,8 @@ internal sealed class RecordedService : ISagaService
     public IReadOnlyDictionary<string, string?> Actions { get; } = new Dictionary<string, string?> { ["do"] = "undo" };
 
     /// <summary>What a call does; the key is step, or step and <c>/undo</c>. Null has the effect.</summary>
-    public ConcurrentDictionary<string, Func<SagaCall, CancellationToken, Task<SagaCallResult?>>> Scripts { get; } = new();
+    public ConcurrentDictionary<string, Func<SagaCall, CancellationToken, Task<SagaCallResult?>>> Scripts { get; } =
+        new();
 
     /// <summary>Every call that arrived: <c>saga/step</c>, with <c>/undo</c> for a compensation.</summary>
     public IReadOnlyList<string> Calls
@@ -44,12 +46,20 @@ internal sealed class RecordedService : ISagaService
     {
         lock (_gate)
             _calls.Add($"{call.Saga}/{call.Step}{(call.IsUndo ? "/undo" : "")}");
-        if (Scripts.TryGetValue(call.Step + (call.IsUndo ? "/undo" : ""), out var script) && await script(call, cancellationToken) is { } scripted)
+        if (
+            Scripts.TryGetValue(call.Step + (call.IsUndo ? "/undo" : ""), out var script)
+            && await script(call, cancellationToken) is { } scripted
+        )
             return scripted;
         return Act(call);
     }
 
-    public Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken)
+    public Task<string?> SettleAsync(
+        SagaCall call,
+        bool isDone,
+        JsonElement output,
+        CancellationToken cancellationToken
+    )
     {
         lock (_gate)
         {
@@ -63,7 +73,11 @@ internal sealed class RecordedService : ISagaService
         return Task.FromResult<string?>(null);
     }
 
-    public Task<Failure?> ForgetAsync(IReadOnlyList<(string Saga, string Step)> steps, Timestamp cutoff, CancellationToken cancellationToken)
+    public Task<Failure?> ForgetAsync(
+        IReadOnlyList<(string Saga, string Step)> steps,
+        Timestamp cutoff,
+        CancellationToken cancellationToken
+    )
     {
         lock (_gate)
         {
@@ -93,7 +107,11 @@ internal sealed class RecordedService : ISagaService
                 return new SagaCallResult(SagaCallStatus.Completed, output, "");
             if (_undone.Contains(key))
                 return new SagaCallResult(SagaCallStatus.Rejected, default, "it was undone before");
-            return new SagaCallResult(SagaCallStatus.Completed, _done[key] = JsonSerializer.SerializeToElement(new { did = call.Step, with = call.Input }), "");
+            return new SagaCallResult(
+                SagaCallStatus.Completed,
+                _done[key] = JsonSerializer.SerializeToElement(new { did = call.Step, with = call.Input }),
+                ""
+            );
         }
     }
 }

@@ -26,15 +26,51 @@ internal sealed class SagaClient(GrainDbCluster cluster)
 
     public async Task DefineAsync(string name, string definition, int version = 1)
     {
-        var answer = await cluster.Sagas(0).PutDefinitionAsync(name, version, Encoding.UTF8.GetBytes(definition), null, GrainDbCluster.Timeout, Cancellation);
+        var answer = await cluster
+            .Sagas(0)
+            .PutDefinitionAsync(
+                name,
+                version,
+                Encoding.UTF8.GetBytes(definition),
+                null,
+                GrainDbCluster.Timeout,
+                Cancellation
+            );
         Assert.Null(answer.Failure);
     }
 
-    public Task<SagaAnswer> StartAsync(int node, string id, string definition, string input = """{"n":1}""", int? version = null) =>
-        cluster.Sagas(node).StartAsync(new SagaStart(id, definition, version, Encoding.UTF8.GetBytes(input)), GrainDbCluster.Timeout, Cancellation);
+    public Task<SagaAnswer> StartAsync(
+        int node,
+        string id,
+        string definition,
+        string input = """{"n":1}""",
+        int? version = null
+    ) =>
+        cluster
+            .Sagas(node)
+            .StartAsync(
+                new SagaStart(id, definition, version, Encoding.UTF8.GetBytes(input)),
+                GrainDbCluster.Timeout,
+                Cancellation
+            );
 
-    public Task<SagaAnswer> ActAsync(int node, string id, SagaCommandKind kind, string? target = null, string payload = "", IdempotencyStamp? stamp = null) =>
-        cluster.Sagas(node).ActAsync(id, new SagaCommand(kind, target, "tester", "because", Encoding.UTF8.GetBytes(payload)), stamp, GrainDbCluster.Timeout, Cancellation);
+    public Task<SagaAnswer> ActAsync(
+        int node,
+        string id,
+        SagaCommandKind kind,
+        string? target = null,
+        string payload = "",
+        IdempotencyStamp? stamp = null
+    ) =>
+        cluster
+            .Sagas(node)
+            .ActAsync(
+                id,
+                new SagaCommand(kind, target, "tester", "because", Encoding.UTF8.GetBytes(payload)),
+                stamp,
+                GrainDbCluster.Timeout,
+                Cancellation
+            );
 
     public async Task<SagaView> FindAsync(int node, string id)
     {
@@ -63,9 +99,18 @@ internal sealed class SagaClient(GrainDbCluster cluster)
     /// <summary>The events of its log, in order; of steps with their names.</summary>
     public async Task<IReadOnlyList<string>> HistoryAsync(int node, string id)
     {
-        var history = await cluster.Sagas(node).HistoryAsync(id, 0, SagaQuery.MaxLimit, TimeSpan.Zero, GrainDbCluster.Timeout, Cancellation);
+        var history = await cluster
+            .Sagas(node)
+            .HistoryAsync(id, 0, SagaQuery.MaxLimit, TimeSpan.Zero, GrainDbCluster.Timeout, Cancellation);
         Assert.Null(history.Failure);
         Assert.Equal(Enumerable.Range(0, history.Rows.Count), history.Rows.Select(row => row.Sequence));
-        return [.. history.Rows.Select(row => JsonSerializer.Deserialize<JsonElement>(row.Row.Span).TryGetProperty("step", out var step) ? $"{row.Event} {step}" : row.Event)];
+        return
+        [
+            .. history.Rows.Select(row =>
+                JsonSerializer.Deserialize<JsonElement>(row.Row.Span).TryGetProperty("step", out var step)
+                    ? $"{row.Event} {step}"
+                    : row.Event
+            ),
+        ];
     }
 }

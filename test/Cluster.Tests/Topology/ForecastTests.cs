@@ -22,27 +22,61 @@ public sealed class ForecastTests
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(
-            directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false, static (_, services) => services.Node.BalanceAfter = TimeSpan.Zero);
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false,
+            static (_, services) => services.Node.BalanceAfter = TimeSpan.Zero
+        );
         await cluster.UntilBalancedAsync();
-        await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 1 }, CancellationToken);
+        await cluster
+            .Keyspaces(0)
+            .CreateAsync(new KeyspaceDescriptor { Name = "shop", ReplicationFactor = 1 }, CancellationToken);
         for (var i = 0; i < Keys; i++)
             Assert.Null((await cluster.PutAsync(0, "shop", $"k{i}", "v")).Failure);
-        var few = Assert.Single(await cluster.View(0).GetRangesAsync(keyspace: null, unhealthyOnly: false, CancellationToken), range => range.HasFewReplicas).Descriptor;
+        var few = Assert
+            .Single(
+                await cluster.View(0).GetRangesAsync(keyspace: null, unhealthyOnly: false, CancellationToken),
+                range => range.HasFewReplicas
+            )
+            .Descriptor;
 
         // A node that does not report in time shows no sizes.
-        await cluster.UntilAsync(async () => (await cluster.View(0).GetRingAsync(CancellationToken)).Regions.Single().Nodes
-            .Where(node => node.Holds is { Keys: >= Keys, KeysShare: > 0.5 }).Select(node => node.Name).SequenceEqual(few.Nodes, StringComparer.Ordinal));
+        await cluster.UntilAsync(async () =>
+            (await cluster.View(0).GetRingAsync(CancellationToken))
+                .Regions.Single()
+                .Nodes.Where(node => node.Holds is { Keys: >= Keys, KeysShare: > 0.5 })
+                .Select(node => node.Name)
+                .SequenceEqual(few.Nodes, StringComparer.Ordinal)
+        );
         var home = cluster.Nodes.ToList().FindIndex(node => few.On(node.Name) is not null);
         var logged = cluster.Service<LocalRanges>(home).Find(few.Id)!.Replica.LoggedBytes;
-        Assert.InRange(cluster.Service<NodeStorage>(home).EstimateBytes(few.Id), logged * 0.9, logged * 1.1); // as a crash would leave the files
+        // As a crash would leave the files.
+        Assert.InRange(cluster.Service<NodeStorage>(home).EstimateBytes(few.Id), logged * 0.9, logged * 1.1);
         if (isIdle)
             await cluster.Service<ReplicaHost>(home).UnloadAsync(few.Id, CancellationToken);
 
-        await cluster.Keyspaces(0).UpdateAsync("shop", new KeyspacePatch(null, null) { ReplicationFactor = 3 }, idempotency: null, CancellationToken);
+        await cluster
+            .Keyspaces(0)
+            .UpdateAsync(
+                "shop",
+                new KeyspacePatch(null, null) { ReplicationFactor = 3 },
+                idempotency: null,
+                CancellationToken
+            );
 
         OperationView? done = null;
-        await cluster.UntilAsync(async () => (done = (await cluster.Service<IClusterTopology>(0).GetOperationsAsync(CancellationToken))
-            .FirstOrDefault(operation => operation is { Kind: OperationKind.Replication, State: OperationState.Done })) is not null);
+        await cluster.UntilAsync(async () =>
+            (
+                done = (
+                    await cluster.Service<IClusterTopology>(0).GetOperationsAsync(CancellationToken)
+                ).FirstOrDefault(operation =>
+                    operation is { Kind: OperationKind.Replication, State: OperationState.Done }
+                )
+            )
+                is not null
+        );
         Assert.InRange(done!.MovedBytes, Math.Max(Keys, done.ForecastBytes * 0.9), done.ForecastBytes * 1.1);
     }
 }

@@ -18,19 +18,52 @@ public sealed class LargeOperationsTests
 
     public LargeOperationsTests()
     {
-        var keyspace = new KeyspaceDescriptor { Name = "shop", Partitioning = KeyspacePartitioning.Hash, Partitions = Ranges, ReplicationFactor = 1 };
-        Apply(
-        [
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "shop",
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = Ranges,
+            ReplicationFactor = 1,
+        };
+        Apply([
             MetaChange.Put(MetaRows.CatalogKey, new CatalogRow(Guid.NewGuid(), Ranges + 1, 1)),
             MetaChange.Put(MetaRows.BalancerKey, new BalancerRow("", IsOff: true)),
             MetaChange.Put(MetaRows.KeyspaceKey("shop"), new KeyspaceRow(keyspace, KeyspaceState.Active)),
-            .. Enumerable.Range(1, 2).Select(i => MetaChange.Put(MetaRows.NodeKey($"node{i}"), new NodeRow($"node{i}", Guid.NewGuid(), "local", i == 1 ? 1 : 3, NodeState.Active, null))),
-            .. Enumerable.Range(1, Ranges).Select(i => MetaChange.Put(MetaRows.RangeKey(new RangeId(i)), new RangeDescriptor(
-                new RangeId(i), "shop", i == 1 ? [] : [(byte)(i >> 8), (byte)i], null, 1, [new ReplicaDescriptor("node1", Guid.NewGuid())]))),
+            .. Enumerable
+                .Range(1, 2)
+                .Select(i =>
+                    MetaChange.Put(
+                        MetaRows.NodeKey($"node{i}"),
+                        new NodeRow($"node{i}", Guid.NewGuid(), "local", i == 1 ? 1 : 3, NodeState.Active, null)
+                    )
+                ),
+            .. Enumerable
+                .Range(1, Ranges)
+                .Select(i =>
+                    MetaChange.Put(
+                        MetaRows.RangeKey(new RangeId(i)),
+                        new RangeDescriptor(
+                            new RangeId(i),
+                            "shop",
+                            i == 1 ? [] : [(byte)(i >> 8), (byte)i],
+                            null,
+                            1,
+                            [new ReplicaDescriptor("node1", Guid.NewGuid())]
+                        )
+                    )
+                ),
         ]);
     }
 
-    private MetaSnapshot Snapshot => MetaSnapshot.FromRows(_rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Value)));
+    private MetaSnapshot Snapshot =>
+        MetaSnapshot.FromRows(
+            _rows.Select(row => new ScanItem(
+                MetaRows.Bytes(row.Key),
+                new Timestamp(1),
+                MetaRows.ContentType,
+                row.Value
+            ))
+        );
 
     [Theory]
     [InlineData(OperationKind.Weight)]
@@ -51,7 +84,9 @@ public sealed class LargeOperationsTests
         Arrive();
         Assert.True(OperationRows.IsDone(Snapshot, operation));
         Assert.Null(OperationRows.FindUnfinished(Snapshot));
-        Assert.All(Snapshot.Ranges, range => Assert.Equal(wanted.GetValueOrDefault(range.Id, "node1"), range.Replicas[0].Node));
+        Assert.All(Snapshot.Ranges, range =>
+            Assert.Equal(wanted.GetValueOrDefault(range.Id, "node1"), range.Replicas[0].Node)
+        );
         Assert.Equal(wanted.Count, OperationRows.View(Snapshot, operation, waitingFor: null).Ranges);
     }
 
@@ -62,14 +97,21 @@ public sealed class LargeOperationsTests
         Apply([MetaChange.Put(MetaRows.BalancerKey, Snapshot.Balancer! with { IsPartial = true })]);
         Assert.NotNull(OperationRows.FindUnfinished(Snapshot));
 
-        Apply([MetaChange.Put(MetaRows.NodeKey("node3"), new NodeRow("node3", Guid.NewGuid(), "local", 1, NodeState.Active, null))]);
+        Apply([
+            MetaChange.Put(
+                MetaRows.NodeKey("node3"),
+                new NodeRow("node3", Guid.NewGuid(), "local", 1, NodeState.Active, null)
+            ),
+        ]);
         Assert.Null(OperationRows.FindUnfinished(Snapshot));
     }
 
     private PlacementPlan Begin(OperationRow operation)
     {
         var snapshot = Snapshot;
-        var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), _ => default);
+        var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), _ =>
+            default
+        );
         Apply(OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation));
         return plan;
     }
@@ -81,10 +123,15 @@ public sealed class LargeOperationsTests
         foreach (var move in snapshot.Moves.Where(move => !move.IsReached))
         {
             var range = snapshot.FindRange(move.Range)!;
-            Apply(
-            [
+            Apply([
                 MetaChange.Put(MetaRows.MoveKey(move.Range), move with { IsReached = true }),
-                MetaChange.Put(MetaRows.RangeKey(move.Range), range with { Replicas = [.. move.Target.Select(node => new ReplicaDescriptor(node, Guid.NewGuid()))] }),
+                MetaChange.Put(
+                    MetaRows.RangeKey(move.Range),
+                    range with
+                    {
+                        Replicas = [.. move.Target.Select(node => new ReplicaDescriptor(node, Guid.NewGuid()))],
+                    }
+                ),
             ]);
         }
     }

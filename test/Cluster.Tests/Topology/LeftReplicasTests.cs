@@ -11,7 +11,10 @@ public sealed class LeftReplicasTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>If all voters of a range are replaced, the old ones can promise each other an epoch before they learn that they have left.</summary>
+    /// <summary>
+    /// If all voters of a range are replaced, the old ones can promise each other an epoch before they learn that they
+    /// have left.
+    /// </summary>
     [LongFact]
     public async Task A_replica_that_left_is_deleted_although_it_promised_a_higher_epoch_than_the_leader_has()
     {
@@ -22,15 +25,41 @@ public sealed class LeftReplicasTests
         var range = snapshot.FindKeyspace(SystemKeyspaces.Default)!.Ranges[0];
         var node = snapshot.Nodes.First(row => range.On(row.Name) is null);
         var left = new ReplicaDescriptor(node.Name, Guid.NewGuid());
-        Assert.Null(await grains.GetGrain<INodeGrain>(node.Name).CreateReplicasAsync(new ReplicaCreation(node.Incarnation, [new PlannedReplica(range.Id, left.Id, RangeConfiguration.Unknown)])));
-        var request = new PromiseRequest { Replica = left.Id, Epoch = new Epoch(3), Candidate = new Candidate(node.Name, Guid.NewGuid()) };
-        Assert.Equal(PromiseOutcome.Granted, (await grains.GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, node.Name).ToString()).PromiseAsync(request)).Outcome);
+        Assert.Null(
+            await grains
+                .GetGrain<INodeGrain>(node.Name)
+                .CreateReplicasAsync(
+                    new ReplicaCreation(
+                        node.Incarnation,
+                        [new PlannedReplica(range.Id, left.Id, RangeConfiguration.Unknown)]
+                    )
+                )
+        );
+        var request = new PromiseRequest
+        {
+            Replica = left.Id,
+            Epoch = new Epoch(3),
+            Candidate = new Candidate(node.Name, Guid.NewGuid()),
+        };
+        Assert.Equal(
+            PromiseOutcome.Granted,
+            (
+                await grains
+                    .GetGrain<IReplicaGrain>(new ReplicaKey(range.Id, node.Name).ToString())
+                    .PromiseAsync(request)
+            ).Outcome
+        );
 
-        var move = MetaChange.Put(MetaRows.MoveKey(range.Id), new MoveRow(range.Id, Operation: "", [.. range.Nodes]) { IsReached = true, Leaving = [left] });
+        var move = MetaChange.Put(
+            MetaRows.MoveKey(range.Id),
+            new MoveRow(range.Id, Operation: "", [.. range.Nodes]) { IsReached = true, Leaving = [left] }
+        );
         while (!await meta.TryChangeAsync(snapshot, snapshot.Catalog, [move], Token))
             snapshot = await meta.RefreshAsync(Token);
 
         await cluster.UntilAsync(async () => (await meta.RefreshAsync(Token)).FindMove(range.Id) is null);
-        Assert.DoesNotContain((await grains.GetGrain<INodeGrain>(node.Name).ReportAsync()).Replicas, replica => replica.Range == range.Id);
+        Assert.DoesNotContain((await grains.GetGrain<INodeGrain>(node.Name).ReportAsync()).Replicas, replica =>
+            replica.Range == range.Id
+        );
     }
 }

@@ -28,9 +28,22 @@ public sealed class MovingRangesTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1, 1], new StorageOptions(), _network, buriesFast: false, static (_, services) =>
-            (services.Node.DeadNodeTimeout, services.Node.BalanceAfter) = (TimeSpan.FromSeconds(1), TimeSpan.Zero));
-        var wanted = new KeyspaceDescriptor { Name = "shop", Partitioning = KeyspacePartitioning.Hash, Partitions = 6, ReplicationFactor = 3 };
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: false,
+            static (_, services) =>
+                (services.Node.DeadNodeTimeout, services.Node.BalanceAfter) = (TimeSpan.FromSeconds(1), TimeSpan.Zero)
+        );
+        var wanted = new KeyspaceDescriptor
+        {
+            Name = "shop",
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 6,
+            ReplicationFactor = 3,
+        };
         await _cluster.Keyspaces(0).CreateAsync(wanted, CancellationToken);
         _eventual = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);
         await _cluster.UntilBalancedAsync(); // a write that meets a move may have an unknown outcome
@@ -79,16 +92,24 @@ public sealed class MovingRangesTests : IAsyncLifetime
     {
         var wish = new RingPlanRequest([], [], new Dictionary<string, double> { ["Silo_3"] = 3 });
         RingPlanView plan = null!;
-        await _cluster.UntilAsync(async () => (plan = await _cluster.View(0).PlanAsync(wish, CancellationToken)).Moves.All(move => move.Bytes is not null)); // late nodes tell no sizes
+        await _cluster.UntilAsync(async () =>
+            (plan = await _cluster.View(0).PlanAsync(wish, CancellationToken)).Moves.All(move => move.Bytes is not null)
+        ); // late nodes tell no sizes
         var outdated = await _cluster.View(0).PlanAsync(wish, CancellationToken);
         Assert.NotEmpty(plan.Moves);
-        Assert.Equal((plan.Moves.Count, plan.Moves.Sum(move => move.Bytes!.Value)), (plan.Pairs.Sum(pair => pair.Ranges), plan.Pairs.Sum(pair => pair.Bytes)));
+        Assert.Equal(
+            (plan.Moves.Count, plan.Moves.Sum(move => move.Bytes!.Value)),
+            (plan.Pairs.Sum(pair => pair.Ranges), plan.Pairs.Sum(pair => pair.Bytes))
+        );
         Assert.InRange(plan.ForecastSeconds, 1, plan.Moves.Count);
         var done = await DoneAsync(await Topology.CommitPlanAsync(plan.Id, CancellationToken));
         Assert.Equal(plan.Moves.Select(move => move.Range).Distinct().Order(), done.Moves.Select(move => move.Range));
-        Assert.Equal(done.Id, (await Topology.CommitPlanAsync(plan.Id, CancellationToken)).Id); // the same request again
+        // The same request again.
+        Assert.Equal(done.Id, (await Topology.CommitPlanAsync(plan.Id, CancellationToken)).Id);
 
-        var refused = await Assert.ThrowsAsync<GrainDbException>(() => Topology.CommitPlanAsync(outdated.Id, CancellationToken));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            Topology.CommitPlanAsync(outdated.Id, CancellationToken)
+        );
         Assert.Equal(ErrorCode.PlanOutdated, refused.Failure.Code);
         await AssertAllThereAsync(1);
     }
@@ -98,14 +119,19 @@ public sealed class MovingRangesTests : IAsyncLifetime
     {
         await DoneAsync(await Topology.DecommissionAsync("Silo_3", CancellationToken));
         await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<IClusterTopology>(Last).IsRemoved));
-        var refused = await Assert.ThrowsAsync<GrainDbException>(() => Topology.DrainAsync("Silo_1", CancellationToken));
+        var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+            Topology.DrainAsync("Silo_1", CancellationToken)
+        );
         Assert.Equal(ErrorCode.WouldLoseReplicas, refused.Failure.Code);
         Assert.Contains("Silo_1", refused.Message, StringComparison.Ordinal);
     }
 
     private async Task<OperationView> DoneAsync(OperationView operation)
     {
-        await _cluster.UntilAsync(async () => (operation = (await Topology.GetOperationAsync(operation.Id, CancellationToken))!).State != OperationState.Running);
+        await _cluster.UntilAsync(async () =>
+            (operation = (await Topology.GetOperationAsync(operation.Id, CancellationToken))!).State
+            != OperationState.Running
+        );
         Assert.Equal(OperationState.Done, operation.State);
         return operation;
     }

@@ -9,16 +9,31 @@ namespace GrainDb.Cluster.Tests.Topology;
 
 public sealed class NodesThatLeaveTests
 {
-    private static readonly OperationRow Removal = new("removal", OperationKind.Decommission, "node4", DateTimeOffset.UnixEpoch);
+    private static readonly OperationRow Removal = new(
+        "removal",
+        OperationKind.Decommission,
+        "node4",
+        DateTimeOffset.UnixEpoch
+    );
 
-    private static MetaSnapshot Cluster(NodeState state, bool isLeaving) => MetaSnapshot.FromRows(new (string Key, byte[] Row)[]
-    {
-        (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.NewGuid(), 1, 1))),
-        (MetaRows.NodeKey("node4"), MetaRows.Encode(new NodeRow("node4", Guid.NewGuid(), "local", 1, state, null) { IsLeaving = isLeaving })),
-        (MetaRows.OperationKey(Removal.Id), MetaRows.Encode(Removal)),
-    }.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row)));
+    private static MetaSnapshot Cluster(NodeState state, bool isLeaving) =>
+        MetaSnapshot.FromRows(
+            new (string Key, byte[] Row)[]
+            {
+                (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.NewGuid(), 1, 1))),
+                (
+                    MetaRows.NodeKey("node4"),
+                    MetaRows.Encode(
+                        new NodeRow("node4", Guid.NewGuid(), "local", 1, state, null) { IsLeaving = isLeaving }
+                    )
+                ),
+                (MetaRows.OperationKey(Removal.Id), MetaRows.Encode(Removal)),
+            }.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
+        );
 
-    /// <summary>Only a node that leaves for good is ever removed: the operation would wait for that without end.</summary>
+    /// <summary>
+    /// Only a node that leaves for good is ever removed: the operation would wait for that without end.
+    /// </summary>
     [Theory]
     [InlineData(true, false)]
     [InlineData(false, true)]
@@ -28,9 +43,15 @@ public sealed class NodesThatLeaveTests
         NodeRow[] nodes = [snapshot.FindNode("node4")! with { IsLeaving = isLeaving }];
 
         var changes = OperationRows.Begin(
-            snapshot, nodes, PlacementPlanner.Plan(snapshot, nodes, spreads: false, _ => default), new OperationRow("next", OperationKind.Drain, "node4", DateTimeOffset.UnixEpoch));
+            snapshot,
+            nodes,
+            PlacementPlanner.Plan(snapshot, nodes, spreads: false, _ => default),
+            new OperationRow("next", OperationKind.Drain, "node4", DateTimeOffset.UnixEpoch)
+        );
 
-        var ended = changes.Where(change => change.Key == MetaRows.OperationKey(Removal.Id)).Select(change => MetaRows.Decode<OperationRow>(change.Row).State);
+        var ended = changes
+            .Where(change => change.Key == MetaRows.OperationKey(Removal.Id))
+            .Select(change => MetaRows.Decode<OperationRow>(change.Row).State);
         Assert.Equal(ends ? [OperationState.Cancelled] : [], ended);
     }
 
@@ -39,8 +60,13 @@ public sealed class NodesThatLeaveTests
     {
         var request = new RingPlanRequest([], ["node4"], new Dictionary<string, double>());
 
-        Assert.Equal(NodeState.Draining, Assert.Single(RingPlans.Apply(Cluster(NodeState.Active, isLeaving: false), request)).State);
-        var refused = Assert.Throws<GrainDbException>(() => RingPlans.Apply(Cluster(NodeState.Removed, isLeaving: true), request));
+        Assert.Equal(
+            NodeState.Draining,
+            Assert.Single(RingPlans.Apply(Cluster(NodeState.Active, isLeaving: false), request)).State
+        );
+        var refused = Assert.Throws<GrainDbException>(() =>
+            RingPlans.Apply(Cluster(NodeState.Removed, isLeaving: true), request)
+        );
 
         Assert.Contains("no node 'node4'", refused.Message, StringComparison.Ordinal);
     }

@@ -18,35 +18,67 @@ public sealed class PartitionMovesTests
 
     private static ReplicaDescriptor On(int node) => new($"node{node}", new Guid(node, 0, 0, new byte[8]));
 
-    private static MoveRow To(params string[] target) => new(Partition, "op", target) { Source = ["node1", "node2", "node3"] };
+    private static MoveRow To(params string[] target) =>
+        new(Partition, "op", target) { Source = ["node1", "node2", "node3"] };
 
     /// <summary>The rows of range and move after the next step; null where it leaves one as it is.</summary>
-    private static (RangeDescriptor? Range, MoveRow? Move) Next(MoveRow move, string[]? lost = null, string[]? copies = null, params ReplicaDescriptor[] complete)
+    private static (RangeDescriptor? Range, MoveRow? Move) Next(
+        MoveRow move,
+        string[]? lost = null,
+        string[]? copies = null,
+        params ReplicaDescriptor[] complete
+    )
     {
-        var keyspace = new KeyspaceDescriptor { Name = "wide", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, ReplicationFactor = 3 };
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "wide",
+            Family = KeyspaceFamily.Eventual,
+            Partitioning = KeyspacePartitioning.Hash,
+            ReplicationFactor = 3,
+        };
         keyspace = copies is null ? keyspace : keyspace with { Regions = new KeyspaceRegions { Copies = copies } };
         string RegionOf(int node) => copies is not null && node == 3 ? "far" : "local";
         (string Key, byte[] Row)[] rows =
         [
             (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, 2, 1))),
             (MetaRows.KeyspaceKey("wide"), MetaRows.Encode(new KeyspaceRow(keyspace, KeyspaceState.Active))),
-            (MetaRows.RangeKey(Partition), MetaRows.Encode(new RangeDescriptor(Partition, "wide", [], null, 7, Before))),
+            (
+                MetaRows.RangeKey(Partition),
+                MetaRows.Encode(new RangeDescriptor(Partition, "wide", [], null, 7, Before))
+            ),
             (MetaRows.MoveKey(Partition), MetaRows.Encode(move)),
             (MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("", IsOff: false) { Lost = lost })),
-            .. Enumerable.Range(1, 5).Select(i => (MetaRows.NodeKey($"node{i}"), MetaRows.Encode(new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null)))),
+            .. Enumerable
+                .Range(1, 5)
+                .Select(i =>
+                    (
+                        MetaRows.NodeKey($"node{i}"),
+                        MetaRows.Encode(new NodeRow($"node{i}", Guid.NewGuid(), RegionOf(i), 1, NodeState.Active, null))
+                    )
+                ),
         ];
-        var snapshot = MetaSnapshot.FromRows(rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row)));
-        var reports = complete.ToDictionary(replica => replica.Id, replica => new ReplicaReport
-        {
-            Range = Partition,
-            Replica = replica.Id,
-            Bytes = 10,
-            Eventual = new EventualReplicaReport(0, IsJoined: true, NeedsRepair: false, 0, 0, 0, 0, null),
-        });
-        var changes = PartitionMoves.Next(snapshot, reports, name => !(lost ?? []).Contains(name)).ToDictionary(change => change.Key, change => change.Row!);
+        var snapshot = MetaSnapshot.FromRows(
+            rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
+        );
+        var reports = complete.ToDictionary(
+            replica => replica.Id,
+            replica => new ReplicaReport
+            {
+                Range = Partition,
+                Replica = replica.Id,
+                Bytes = 10,
+                Eventual = new EventualReplicaReport(0, IsJoined: true, NeedsRepair: false, 0, 0, 0, 0, null),
+            }
+        );
+        var changes = PartitionMoves
+            .Next(snapshot, reports, name => !(lost ?? []).Contains(name))
+            .ToDictionary(change => change.Key, change => change.Row!);
         return (
-            changes.TryGetValue(MetaRows.RangeKey(Partition), out var range) ? MetaRows.Decode<RangeDescriptor>(range) : null,
-            changes.TryGetValue(MetaRows.MoveKey(Partition), out var moved) ? MetaRows.Decode<MoveRow>(moved) : null);
+            changes.TryGetValue(MetaRows.RangeKey(Partition), out var range)
+                ? MetaRows.Decode<RangeDescriptor>(range)
+                : null,
+            changes.TryGetValue(MetaRows.MoveKey(Partition), out var moved) ? MetaRows.Decode<MoveRow>(moved) : null
+        );
     }
 
     [Fact]
@@ -83,7 +115,10 @@ public sealed class PartitionMovesTests
     {
         Assert.Equal((null, null), Next(To("node1", "node4", "node3"), lost: ["node3"], copies: ["local", "far"]));
         Assert.NotNull(Next(To("node1", "node2"), lost: ["node3"], copies: ["local"]).Move);
-        Assert.Equal((null, null), Next(To("node4", "node5"), lost: ["node1", "node2", "node3"], copies: ["elsewhere"]));
+        Assert.Equal(
+            (null, null),
+            Next(To("node4", "node5"), lost: ["node1", "node2", "node3"], copies: ["elsewhere"])
+        );
     }
 
     [Fact]

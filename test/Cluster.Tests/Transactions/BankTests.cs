@@ -7,7 +7,9 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Transactions;
 
-/// <summary>Money moves between accounts in three ranges while a node dies and comes back; it never becomes more or less.</summary>
+/// <summary>
+/// Money moves between accounts in three ranges while a node dies and comes back; it never becomes more or less.
+/// </summary>
 public sealed class BankTests : IAsyncLifetime
 {
     private const int Clients = 6;
@@ -24,7 +26,13 @@ public sealed class BankTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true
+        );
         _client = await TransactionClient.CreateAsync(_cluster, "bank");
         foreach (var account in Accounts)
             await _client.PutAsync(0, account, (Total / Accounts.Length).ToString(CultureInfo.InvariantCulture));
@@ -52,8 +60,13 @@ public sealed class BankTests : IAsyncLifetime
 
         _stopped = true;
         await Task.WhenAll(clients);
-        await _cluster.UntilAsync(() => Task.FromResult(
-            Enumerable.Range(0, 3).All(node => _cluster.Service<LocalRanges>(node).All.All(leader => leader.Decisions.Undecided == 0))));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable
+                    .Range(0, 3)
+                    .All(node => _cluster.Service<LocalRanges>(node).All.All(leader => leader.Decisions.Undecided == 0))
+            )
+        );
         for (var node = 0; node < 3; node++)
             Assert.Equal(Total, Sum(await _client.ScanAsync(node, await _client.BeginAsync(node))));
     }
@@ -72,11 +85,20 @@ public sealed class BankTests : IAsyncLifetime
             var (from, to) = (random.Next(Accounts.Length), random.Next(Accounts.Length - 1));
             to += to >= from ? 1 : 0;
             var amount = random.Next(1, 20);
-            var result = await _client.TransactAsync(node, new TransactRequest { Writes = [_client.Increment(Accounts[from], -amount), _client.Increment(Accounts[to], amount)] });
+            var result = await _client.TransactAsync(
+                node,
+                new TransactRequest
+                {
+                    Writes = [_client.Increment(Accounts[from], -amount), _client.Increment(Accounts[to], amount)],
+                }
+            );
             if (result.Failure is null)
                 Interlocked.Increment(ref _transfers);
             else
-                Assert.True(result.Failure.Retryable || result.Failure.Outcome is Outcome.Unknown or Outcome.Applied, result.Failure.ToString());
+                Assert.True(
+                    result.Failure.Retryable || result.Failure.Outcome is Outcome.Unknown or Outcome.Applied,
+                    result.Failure.ToString()
+                );
         }
     }
 
@@ -85,12 +107,27 @@ public sealed class BankTests : IAsyncLifetime
     {
         while (!_stopped)
         {
-            var page = await _cluster.Keys(node).ScanAsync(
-                "bank", new Interfaces.Keys.ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: false, null), default, GrainDbCluster.Timeout, CancellationToken.None);
+            var page = await _cluster
+                .Keys(node)
+                .ScanAsync(
+                    "bank",
+                    new Interfaces.Keys.ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: false, null),
+                    default,
+                    GrainDbCluster.Timeout,
+                    CancellationToken.None
+                );
             if (page.Failure is null)
-                Assert.Equal(Total, page.Items.Sum(item => int.Parse(System.Text.Encoding.UTF8.GetString(item.Value.Span), CultureInfo.InvariantCulture)));
+                Assert.Equal(
+                    Total,
+                    page.Items.Sum(item =>
+                        int.Parse(System.Text.Encoding.UTF8.GetString(item.Value.Span), CultureInfo.InvariantCulture)
+                    )
+                );
         }
     }
 
-    private static int Sum(IReadOnlyList<string> rows) => rows.Sum(row => int.Parse(row[(row.IndexOf('=', StringComparison.Ordinal) + 1)..], CultureInfo.InvariantCulture));
+    private static int Sum(IReadOnlyList<string> rows) =>
+        rows.Sum(row =>
+            int.Parse(row[(row.IndexOf('=', StringComparison.Ordinal) + 1)..], CultureInfo.InvariantCulture)
+        );
 }

@@ -19,9 +19,19 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
     private GrainDbCluster _cluster = null!;
     private volatile bool _recovers;
 
-    public async ValueTask InitializeAsync() => _cluster = await GrainDbCluster.StartAsync(
-        _directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true,
-        (_, services) => services.AddSingleton<ITransactionRecovery>(provider => new GatedRecovery(provider.GetRequiredService<RecoveryReports>(), () => _recovers)));
+    public async ValueTask InitializeAsync() =>
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true,
+            (_, services) =>
+                services.AddSingleton<ITransactionRecovery>(provider => new GatedRecovery(
+                    provider.GetRequiredService<RecoveryReports>(),
+                    () => _recovers
+                ))
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -64,7 +74,9 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
         return (leaders.Sum(leader => leader.Decisions.Undecided), leaders.Sum(leader => leader.Decisions.Unsettled));
     }
 
-    /// <summary>Keeps leaders from finishing a commit by themselves, as they do after an election or some seconds.</summary>
+    /// <summary>
+    /// Keeps leaders from finishing a commit by themselves, as they do after an election or some seconds.
+    /// </summary>
     private sealed class GatedRecovery(RecoveryReports reports, Func<bool> isOpen) : ITransactionRecovery
     {
         public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared)

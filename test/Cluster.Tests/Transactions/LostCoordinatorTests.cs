@@ -20,7 +20,13 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), _network, buriesFast: true);
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            _network,
+            buriesFast: true
+        );
         _client = await TransactionClient.CreateAsync(_cluster, "lost");
         foreach (var key in Keys)
             await _client.PutAsync(0, key, "before");
@@ -66,10 +72,17 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         _cluster.Crash(2);
 
         // The node is declared dead after a while; then the answer is certain, long before the deadline.
-        var answer = await _cluster.Transactions(0).CommitAsync(transaction, null, TimeSpan.FromSeconds(60), CancellationToken.None);
-        Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (answer.Failure!.Code, answer.Failure.Outcome));
+        var answer = await _cluster
+            .Transactions(0)
+            .CommitAsync(transaction, null, TimeSpan.FromSeconds(60), CancellationToken.None);
+        Assert.Equal(
+            (ErrorCode.TransactionExpired, Outcome.NotApplied),
+            (answer.Failure!.Code, answer.Failure.Outcome)
+        );
         Assert.Equal("before", await ReadAsync(0, "a"));
-        await _cluster.UntilAsync(async () => (await _client.FindAsync(1, transaction))!.Status == TransactionStatus.Aborted);
+        await _cluster.UntilAsync(async () =>
+            (await _client.FindAsync(1, transaction))!.Status == TransactionStatus.Aborted
+        );
         Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(0, transaction)).Status);
     }
 
@@ -85,7 +98,9 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         return transaction;
     }
 
-    /// <summary>Readers through the other nodes see one state of all keys. How soon, the model of the engine's tests says.</summary>
+    /// <summary>
+    /// Readers through the other nodes see one state of all keys. How soon, the model of the engine's tests says.
+    /// </summary>
     private async Task AssertSeenAsync(string expected)
     {
         var values = await Task.WhenAll(Keys.SelectMany(key => new[] { ReadAsync(0, key), ReadAsync(1, key) }));
@@ -96,7 +111,16 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
     /// <summary>One read, with time for the node's burial, an election and the recovery of the transaction.</summary>
     private async Task<string> ReadAsync(int node, string key)
     {
-        var read = await _cluster.Keys(node).ReadAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), default, default, Hanging.Limit, TestContext.Current.CancellationToken);
+        var read = await _cluster
+            .Keys(node)
+            .ReadAsync(
+                _client.Keyspace,
+                Encoding.UTF8.GetBytes(key),
+                default,
+                default,
+                Hanging.Limit,
+                TestContext.Current.CancellationToken
+            );
         Assert.Null(read.Failure);
         return Encoding.UTF8.GetString(read.Value.Span);
     }
@@ -113,6 +137,12 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         Assert.Equal(status == TransactionStatus.Committed, again.Failure is null);
     }
 
-    private Task AssertNoIntentsAsync() => _cluster.UntilAsync(() => Task.FromResult(
-        Enumerable.Range(0, 2).All(node => _cluster.Service<LocalRanges>(node).All.All(leader => leader.Decisions.Undecided == 0))));
+    private Task AssertNoIntentsAsync() =>
+        _cluster.UntilAsync(() =>
+            Task.FromResult(
+                Enumerable
+                    .Range(0, 2)
+                    .All(node => _cluster.Service<LocalRanges>(node).All.All(leader => leader.Decisions.Undecided == 0))
+            )
+        );
 }

@@ -17,8 +17,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Cluster.Tests.Transactions;
 
 /// <summary>
-/// A transaction of one range whose first attempt has no answer, because the network still has it: whatever the second attempt is told and the user with it, holds for the
-/// first one too, when it arrives at last. The range is a real leader on a real log.
+/// A transaction of one range whose first attempt has no answer, because the network still has it: whatever the second
+/// attempt is told and the user with it, holds for the first one too, when it arrives at last. The range is a real
+/// leader on a real log.
 /// </summary>
 public sealed class OneRequestRunsTests : IAsyncLifetime
 {
@@ -37,18 +38,38 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
     {
         var own = FakeRanges.On("n1")[0];
         _replica = RangeReplica.Open(
-            new RangeReplicaOptions(FakeRanges.Left, own.Id, _directory.Path, WalOptions.Default, GroupCommitOptions.Default, new RangeConfiguration([own], [])), new NativeFileSystem(), _clock);
-        var acceptor = new ReplicaAcceptor(_replica, ReplicationOptions.Default, TimeProvider.System, new LeaseMemory(TimeProvider.System, TimeProvider.System.GetTimestamp()));
-        _leader = new RangeLeader(acceptor, new NoPeers(), new RangeLeaderOptions(
-            _ranges.Meta.Range(FakeRanges.Left),
-            KeyspacePartitioning.Range,
-            "n1",
-            "local",
-            KeyLimits.DefaultMaxValueBytes,
-            Guid.NewGuid(),
-            action => _ = Task.Run(action),
+            new RangeReplicaOptions(
+                FakeRanges.Left,
+                own.Id,
+                _directory.Path,
+                WalOptions.Default,
+                GroupCommitOptions.Default,
+                new RangeConfiguration([own], [])
+            ),
+            new NativeFileSystem(),
+            _clock
+        );
+        var acceptor = new ReplicaAcceptor(
+            _replica,
+            ReplicationOptions.Default,
             TimeProvider.System,
-            NoTransactionRecovery.Instance));
+            new LeaseMemory(TimeProvider.System, TimeProvider.System.GetTimestamp())
+        );
+        _leader = new RangeLeader(
+            acceptor,
+            new NoPeers(),
+            new RangeLeaderOptions(
+                _ranges.Meta.Range(FakeRanges.Left),
+                KeyspacePartitioning.Range,
+                "n1",
+                "local",
+                KeyLimits.DefaultMaxValueBytes,
+                Guid.NewGuid(),
+                action => _ = Task.Run(action),
+                TimeProvider.System,
+                NoTransactionRecovery.Instance
+            )
+        );
         Assert.Null(await _leader.StartAsync());
 
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
@@ -107,7 +128,9 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         Assert.Equal("of somebody else", await GetAsync(Target));
     }
 
-    /// <summary>After all clocks were hours ahead and corrected, a range may know that before the node that is asked.</summary>
+    /// <summary>
+    /// After all clocks were hours ahead and corrected, a range may know that before the node that is asked.
+    /// </summary>
     [Fact]
     public async Task One_that_began_too_early_for_the_ranges_timestamps_is_begun_anew()
     {
@@ -116,14 +139,20 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         _ranges.Leader(FakeRanges.Left).Transacts = request =>
         {
             asked.Add(request.Transaction);
-            return asked.Count > 1 ? _leader.TransactAsync(request) : new(TransactResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline has passed")));
+            return asked.Count > 1
+                ? _leader.TransactAsync(request)
+                : new(
+                    TransactResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline has passed"))
+                );
         };
 
         Assert.True((await RunAsync()).Committed);
         Assert.Equal(2, asked.Distinct().Count());
     }
 
-    /// <summary>A range whose timestamps are hours ahead forgets at once what it committed, and then finds the deadline passed.</summary>
+    /// <summary>
+    /// A range whose timestamps are hours ahead forgets at once what it committed, and then finds the deadline passed.
+    /// </summary>
     [Fact]
     public async Task One_whose_answer_was_lost_is_not_said_to_be_undone_by_a_range_that_may_have_forgotten_it()
     {
@@ -132,7 +161,9 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         _ranges.Leader(FakeRanges.Left).Transacts = async request =>
         {
             if (asked++ > 0)
-                return TransactResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline has passed"));
+                return TransactResult.Failed(
+                    Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline has passed")
+                );
             Assert.True((await _leader.TransactAsync(request)).Committed);
             throw new TimeoutException("no answer");
         };
@@ -143,18 +174,43 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         Assert.Equal("done", await GetAsync(Target));
     }
 
-    /// <summary>In a rolling upgrade: the node that was asked coordinates the increment itself, and the leader knows the time that is left.</summary>
+    /// <summary>
+    /// In a rolling upgrade: the node that was asked coordinates the increment itself, and the leader knows the time
+    /// that is left.
+    /// </summary>
     [Fact]
     public async Task A_leader_of_an_earlier_version_commits_increments_that_keep_their_expiry()
     {
         var earlier = new EarlierLeader(_leader);
-        (_ranges.Leader(FakeRanges.Left).Behind, _ranges.Leader(FakeRanges.Left).Transacts) = (earlier, earlier.TransactAsync);
-        Assert.Null((await _leader.WriteAsync(new RangeWrite([Put(Target, "41") with { TimeToLive = TimeSpan.FromHours(1) }], _leader.Descriptor.Generation))).Failure);
-        var expiresAt = (await _leader.ReadAsync(new RangeRead(Target, Timestamp.Zero, _leader.Descriptor.Generation))).ExpiresAt!.Value;
+        (_ranges.Leader(FakeRanges.Left).Behind, _ranges.Leader(FakeRanges.Left).Transacts) = (
+            earlier,
+            earlier.TransactAsync
+        );
+        Assert.Null(
+            (
+                await _leader.WriteAsync(
+                    new RangeWrite(
+                        [Put(Target, "41") with { TimeToLive = TimeSpan.FromHours(1) }],
+                        _leader.Descriptor.Generation
+                    )
+                )
+            ).Failure
+        );
+        var expiresAt = (await _leader.ReadAsync(new RangeRead(Target, Timestamp.Zero, _leader.Descriptor.Generation)))
+            .ExpiresAt!
+            .Value;
 
         var result = await _runs.RunAsync(
-            new TransactRequest { Writes = [new TransactWrite("wide", Put(Target, "") with { TimeToLive = TimeSpan.FromDays(1) }, Increment: 1)] },
-            GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+            new TransactRequest
+            {
+                Writes =
+                [
+                    new TransactWrite("wide", Put(Target, "") with { TimeToLive = TimeSpan.FromDays(1) }, Increment: 1),
+                ],
+            },
+            GrainDbCluster.Timeout,
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Null(result.Failure);
         Assert.Equal(42, result.Increments[0]);
@@ -165,25 +221,30 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
     }
 
     /// <summary>The network takes the first attempt and says nothing; the next ones arrive.</summary>
-    private void DelayFirstAttempt() => _ranges.Leader(FakeRanges.Left).Transacts = request =>
-    {
-        if (_delayed.Count > 0)
-            return _leader.TransactAsync(request);
-        _delayed.Add(request);
-        throw new TimeoutException("no answer");
-    };
-
-    private async Task<TransactResult> RunAsync() => await _runs.RunAsync(
-        new TransactRequest
+    private void DelayFirstAttempt() =>
+        _ranges.Leader(FakeRanges.Left).Transacts = request =>
         {
-            Checks = [new TransactCheck("wide", Flag, CheckKind.ValueEquals, Timestamp.Zero, "on"u8.ToArray())],
-            Writes = [new TransactWrite("wide", Put(Target, "done"), Increment: null)],
-        },
-        GrainDbCluster.Timeout,
-        TestContext.Current.CancellationToken);
+            if (_delayed.Count > 0)
+                return _leader.TransactAsync(request);
+            _delayed.Add(request);
+            throw new TimeoutException("no answer");
+        };
+
+    private async Task<TransactResult> RunAsync() =>
+        await _runs.RunAsync(
+            new TransactRequest
+            {
+                Checks = [new TransactCheck("wide", Flag, CheckKind.ValueEquals, Timestamp.Zero, "on"u8.ToArray())],
+                Writes = [new TransactWrite("wide", Put(Target, "done"), Increment: null)],
+            },
+            GrainDbCluster.Timeout,
+            TestContext.Current.CancellationToken
+        );
 
     private async Task PutAsync(ReadOnlyMemory<byte> key, string value) =>
-        Assert.Null((await _leader.WriteAsync(new RangeWrite([Put(key, value)], _leader.Descriptor.Generation))).Failure);
+        Assert.Null(
+            (await _leader.WriteAsync(new RangeWrite([Put(key, value)], _leader.Descriptor.Generation))).Failure
+        );
 
     private async Task<string?> GetAsync(ReadOnlyMemory<byte> key)
     {
@@ -192,18 +253,23 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         return read.Found ? Encoding.UTF8.GetString(read.Value.Span) : null;
     }
 
-    private static KeyWrite Put(ReadOnlyMemory<byte> key, string value) => new(key, WriteKind.Put, Encoding.UTF8.GetBytes(value), "text/plain", default, null);
+    private static KeyWrite Put(ReadOnlyMemory<byte> key, string value) =>
+        new(key, WriteKind.Put, Encoding.UTF8.GetBytes(value), "text/plain", default, null);
 
     /// <summary>The only voter calls nobody.</summary>
     private sealed class NoPeers : IReplicaTransport
     {
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => throw new InvalidOperationException();
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => throw new InvalidOperationException();
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => throw new InvalidOperationException();
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => throw new InvalidOperationException();
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            throw new InvalidOperationException();
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice) => throw new InvalidOperationException();
     }
@@ -216,6 +282,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
             return await leader.ResolveAsync([resolution]) is null;
         }
 
-        public void Settle(TransactionId transaction, RangeId anchor) => throw new InvalidOperationException("a transaction of one range has nobody to settle with");
+        public void Settle(TransactionId transaction, RangeId anchor) =>
+            throw new InvalidOperationException("a transaction of one range has nobody to settle with");
     }
 }

@@ -7,7 +7,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Transactions;
 
-/// <summary>What is said of transactions whose only node was restarted: each answer is certain, and comes without waiting for the deadline.</summary>
+/// <summary>
+/// What is said of transactions whose only node was restarted: each answer is certain, and comes without waiting for
+/// the deadline.
+/// </summary>
 public sealed class RestartedNodeTests : IAsyncLifetime
 {
     /// <summary>Time enough on any machine; nothing takes it.</summary>
@@ -34,7 +37,12 @@ public sealed class RestartedNodeTests : IAsyncLifetime
     [Fact]
     public async Task Open_ones_are_over_and_committed_ones_are_committed()
     {
-        var (open, left, used, done) = (await BeginAsync("a", "k"), await BeginAsync("b"), await BeginAsync("c"), await BeginAsync("d", "x"));
+        var (open, left, used, done) = (
+            await BeginAsync("a", "k"),
+            await BeginAsync("b"),
+            await BeginAsync("c"),
+            await BeginAsync("d", "x")
+        );
         var committed = await _client.CommitAsync(0, done);
         Assert.Null(committed.Failure);
 
@@ -44,18 +52,41 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         AssertOver((await Transactions.CommitAsync(open, null, Patience, CancellationToken.None)).Failure);
         AssertOver((await Transactions.CommitAsync(open, null, Patience, CancellationToken.None)).Failure);
         Assert.Null(await Transactions.RollbackAsync(left, Patience, CancellationToken.None));
-        AssertOver((await Transactions.ReadAsync(used, _client.Keyspace, "c"u8.ToArray(), Patience, CancellationToken.None)).Failure);
-        AssertOver((await Transactions.ScanAsync(
-            used, _client.Keyspace, new ScanQuery(default, null, default, 10, Reverse: false, KeysOnly: false, null), Patience, CancellationToken.None)).Failure);
-        AssertOver(await Transactions.WriteAsync(
-            used, _client.Keyspace, new KeyWrite("c"u8.ToArray(), WriteKind.Put, Encoding.UTF8.GetBytes("2"), "", default, null), Patience, CancellationToken.None));
+        AssertOver(
+            (
+                await Transactions.ReadAsync(used, _client.Keyspace, "c"u8.ToArray(), Patience, CancellationToken.None)
+            ).Failure
+        );
+        AssertOver(
+            (
+                await Transactions.ScanAsync(
+                    used,
+                    _client.Keyspace,
+                    new ScanQuery(default, null, default, 10, Reverse: false, KeysOnly: false, null),
+                    Patience,
+                    CancellationToken.None
+                )
+            ).Failure
+        );
+        AssertOver(
+            await Transactions.WriteAsync(
+                used,
+                _client.Keyspace,
+                new KeyWrite("c"u8.ToArray(), WriteKind.Put, Encoding.UTF8.GetBytes("2"), "", default, null),
+                Patience,
+                CancellationToken.None
+            )
+        );
         AssertOver((await Transactions.KeepAliveAsync(used, Patience, CancellationToken.None)).Failure);
 
         var again = await Transactions.CommitAsync(done, null, Patience, CancellationToken.None);
         Assert.Equal((null, committed.CommitTimestamp), (again.Failure, again.CommitTimestamp));
         var late = await Transactions.RollbackAsync(done, Patience, CancellationToken.None);
         Assert.Equal(Outcome.Applied, late!.Outcome);
-        Assert.Equal([null, null, null, "1", "1"], await Task.WhenAll(new[] { "a", "b", "c", "d", "x" }.Select(key => _client.GetAsync(0, key))));
+        Assert.Equal(
+            [null, null, null, "1", "1"],
+            await Task.WhenAll(new[] { "a", "b", "c", "d", "x" }.Select(key => _client.GetAsync(0, key)))
+        );
     }
 
     private async Task<TransactionId> BeginAsync(params string[] keys)
@@ -66,5 +97,6 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         return transaction;
     }
 
-    private static void AssertOver(Failure? failure) => Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (failure!.Code, failure.Outcome));
+    private static void AssertOver(Failure? failure) =>
+        Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (failure!.Code, failure.Outcome));
 }

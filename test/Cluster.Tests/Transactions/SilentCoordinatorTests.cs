@@ -42,19 +42,27 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
         _nodes.Silence(2, isKilled);
 
         await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<SilentNodes>(1).IsAnySuspected));
-        await Task.WhenAll(transactions.Select(async (transaction, index) =>
-        {
-            await _client.WriteAsync(1, transaction, $"a{index}", "v");
-            await _client.WriteAsync(1, transaction, $"x{index}", "v");
-            Assert.Null((await _client.CommitAsync(1, transaction)).Failure);
-            Assert.Equal("v", await _client.GetAsync(0, $"x{index}"));
-        }));
+        await Task.WhenAll(
+            transactions.Select(
+                async (transaction, index) =>
+                {
+                    await _client.WriteAsync(1, transaction, $"a{index}", "v");
+                    await _client.WriteAsync(1, transaction, $"x{index}", "v");
+                    Assert.Null((await _client.CommitAsync(1, transaction)).Failure);
+                    Assert.Equal("v", await _client.GetAsync(0, $"x{index}"));
+                }
+            )
+        );
     }
 
     [Fact]
     public async Task Transactions_of_the_silent_node_are_given_up_for_good()
     {
-        var (committed, rolledBack, done) = (await _client.BeginAsync(2), await _client.BeginAsync(2), await _client.BeginAsync(2));
+        var (committed, rolledBack, done) = (
+            await _client.BeginAsync(2),
+            await _client.BeginAsync(2),
+            await _client.BeginAsync(2)
+        );
         await _client.WriteAsync(0, committed, "a", "v"); // node 0 knows the way to this one only
         await _client.WriteAsync(2, rolledBack, "k", "v");
         await _client.WriteAsync(2, done, "x", "v");
@@ -78,10 +86,15 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
     {
         var gate = Cluster.Service<GatedDecisions>(2);
         gate.KeepsDecisions = true;
-        _ = _client.TransactAsync(2, new TransactRequest { Writes = [_client.Write("a", "v"), _client.Write("x", "v")] });
+        _ = _client.TransactAsync(
+            2,
+            new TransactRequest { Writes = [_client.Write("a", "v"), _client.Write("x", "v")] }
+        );
         var transaction = await gate.Came.WaitAsync(Hanging.Limit, Token);
 
-        Assert.True(await Cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>("Silo_2").CoordinatesAsync(transaction));
+        Assert.True(
+            await Cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>("Silo_2").CoordinatesAsync(transaction)
+        );
     }
 
     /// <summary>The intent is reported with a timestamp of the future, so it never grows old.</summary>
@@ -89,7 +102,10 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
     public async Task Recovery_aborts_a_young_intent_only_when_its_coordinator_is_silent()
     {
         var transaction = new TransactionId(Cluster.Service<HybridLogicalClock>(0).Now(), 1);
-        var anchor = (await Cluster.Service<MetaRequests>(0).RefreshAsync(Token)).FindKeyspace(_client.Keyspace)!.Ranges[0].Id;
+        var anchor = (await Cluster.Service<MetaRequests>(0).RefreshAsync(Token))
+            .FindKeyspace(_client.Keyspace)!
+            .Ranges[0]
+            .Id;
         var asked = Cluster.Service<GatedDecisions>(0).Asked;
         Cluster.Service<RunningCommits>(2).Add(transaction);
         await ReportUntilAsync(() => asked.Count >= 2);
@@ -99,10 +115,18 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
 
         await ReportUntilAsync(() => asked.Any(request => request.Aborts));
 
-        Task ReportUntilAsync(Func<bool> happened) => Cluster.UntilAsync(() =>
-        {
-            Cluster.Service<RecoveryReports>(0).Recover(transaction, [anchor], TransactionDeadline.Of(transaction), transaction.Began.Add(TimeSpan.FromHours(1)));
-            return Task.FromResult(happened());
-        });
+        Task ReportUntilAsync(Func<bool> happened) =>
+            Cluster.UntilAsync(() =>
+            {
+                Cluster
+                    .Service<RecoveryReports>(0)
+                    .Recover(
+                        transaction,
+                        [anchor],
+                        TransactionDeadline.Of(transaction),
+                        transaction.Began.Add(TimeSpan.FromHours(1))
+                    );
+                return Task.FromResult(happened());
+            });
     }
 }

@@ -20,15 +20,32 @@ public sealed class SilentDirectoryTests
         var starts = new ConcurrentDictionary<SiloAddress, uint>();
         uint last = 0;
         await using var nodes = new UnburiedCluster();
-        await nodes.StartAsync(3, services => services.Configure<GrainDirectoryOptions>(
-            directory => directory.GetPartitionBoundaries = (silo, _) => [starts.GetOrAdd(silo, _ => Interlocked.Add(ref last, SmallPart))]));
-        var largest = Enumerable.Range(0, 3).MaxBy(node => starts[nodes.Cluster.Service<ILocalSiloDetails>(node).SiloAddress]);
+        await nodes.StartAsync(3, services =>
+            services.Configure<GrainDirectoryOptions>(directory =>
+                directory.GetPartitionBoundaries = (silo, _) =>
+                    [starts.GetOrAdd(silo, _ => Interlocked.Add(ref last, SmallPart))]
+            )
+        );
+        var largest = Enumerable
+            .Range(0, 3)
+            .MaxBy(node => starts[nodes.Cluster.Service<ILocalSiloDetails>(node).SiloAddress]);
 
         nodes.Silence(largest, isKilled);
 
         var store = nodes.Cluster.Transactions((largest + 1) % 3);
         var options = new TransactionOptions(null, ReadOnly: false, default, TransactionLimits.DefaultDuration);
         foreach (var owner in new[] { null, "key-1", "key-2" })
-            Assert.Null((await store.BeginAsync(options with { Owner = owner }, GrainDbCluster.Timeout, TestContext.Current.CancellationToken)).Failure);
+            Assert.Null(
+                (
+                    await store.BeginAsync(
+                        options with
+                        {
+                            Owner = owner,
+                        },
+                        GrainDbCluster.Timeout,
+                        TestContext.Current.CancellationToken
+                    )
+                ).Failure
+            );
     }
 }

@@ -29,7 +29,11 @@ public sealed class TransactionSearchTests
     [Fact]
     public async Task It_is_aborted_when_every_range_was_asked()
     {
-        _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left, FakeRanges.Right]);
+        _ranges.Memories = new TransactionMemories(
+            Timestamp.Zero,
+            IsAborted: false,
+            [FakeRanges.Left, FakeRanges.Right]
+        );
         Assert.Equal(TransactionStatus.Aborted, (await FindAsync())!.Status);
     }
 
@@ -47,7 +51,9 @@ public sealed class TransactionSearchTests
         Assert.Equal(TransactionStatus.Aborted, (await _ranges.PassTimeAsync(finding, stepMs: 20))!.Status);
     }
 
-    /// <summary>A node that dies leaves a keyspace in such a state for seconds. Its range does not answer here.</summary>
+    /// <summary>
+    /// A node that dies leaves a keyspace in such a state for seconds. Its range does not answer here.
+    /// </summary>
     [Theory]
     [InlineData(nameof(KeyspaceState.Creating), TransactionStatus.Aborted)]
     [InlineData(nameof(KeyspaceState.Closed), TransactionStatus.Aborted)]
@@ -56,23 +62,41 @@ public sealed class TransactionSearchTests
     public async Task Only_a_range_that_can_be_led_is_waited_for(string state, TransactionStatus expected)
     {
         _ranges.Meta.AddKeyspace(Enum.Parse<KeyspaceState>(state), new RangeId(7));
-        _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left, FakeRanges.Right]);
+        _ranges.Memories = new TransactionMemories(
+            Timestamp.Zero,
+            IsAborted: false,
+            [FakeRanges.Left, FakeRanges.Right]
+        );
 
         Assert.Equal(expected, (await _ranges.PassTimeAsync(FindAsync(), stepMs: 100))!.Status);
     }
 
-    /// <summary>Its ranges cannot tell any more that they never had it: none of them counts as asked, however long one waits.</summary>
+    /// <summary>
+    /// Its ranges cannot tell any more that they never had it: none of them counts as asked, however long one waits.
+    /// </summary>
     [Fact]
     public async Task One_that_is_forgotten_is_not_waited_for()
     {
-        Assert.Null(await FindAsync(TransactionDeadline.Span + TransactionLimits.RetryWindow).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
+        Assert.Null(
+            await FindAsync(TransactionDeadline.Span + TransactionLimits.RetryWindow)
+                .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+        );
     }
 
     private Task<TransactionView?> FindAsync() => FindAsync(TransactionDeadline.Span);
 
     private async Task<TransactionView?> FindAsync(TimeSpan age)
     {
-        using var search = new TransactionSearch(_ranges.Cache, _ranges.Live, _ranges.Silent, coordinators: null!, _ranges.Routes, _ranges.Clock, _ranges.Grains, _ranges.Time);
+        using var search = new TransactionSearch(
+            _ranges.Cache,
+            _ranges.Live,
+            _ranges.Silent,
+            coordinators: null!,
+            _ranges.Routes,
+            _ranges.Clock,
+            _ranges.Grains,
+            _ranges.Time
+        );
         var transaction = new TransactionId(_ranges.Clock.Now(), 1);
         _ranges.Time.Advance(age + TimeSpan.FromSeconds(1));
         return await search.FindDecisionAsync(transaction, Patience, TestContext.Current.CancellationToken);

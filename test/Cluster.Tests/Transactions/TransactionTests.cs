@@ -16,7 +16,14 @@ public sealed class TransactionNodes : IAsyncLifetime
 
     internal GrainDbCluster Cluster { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync() => Cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false);
+    public async ValueTask InitializeAsync() =>
+        Cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -24,7 +31,8 @@ public sealed class TransactionNodes : IAsyncLifetime
         _directory.Dispose();
     }
 
-    internal Task<TransactionClient> NewClientAsync() => TransactionClient.CreateAsync(Cluster, $"txn{Interlocked.Increment(ref _keyspaces)}");
+    internal Task<TransactionClient> NewClientAsync() =>
+        TransactionClient.CreateAsync(Cluster, $"txn{Interlocked.Increment(ref _keyspaces)}");
 }
 
 /// <summary>Transactions on three nodes that are all there. Each test has its own keyspace.</summary>
@@ -66,7 +74,11 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     public async Task Of_two_that_read_the_same_balance_the_second_conflicts_and_every_snapshot_stays_what_it_was()
     {
         await _client.PutAsync(0, "balance", "100");
-        var (first, second, reader) = (await _client.BeginAsync(0), await _client.BeginAsync(1), await _client.BeginAsync(2, readOnly: true));
+        var (first, second, reader) = (
+            await _client.BeginAsync(0),
+            await _client.BeginAsync(1),
+            await _client.BeginAsync(2, readOnly: true)
+        );
         Assert.Equal("100", await _client.ReadAsync(0, first, "balance"));
         Assert.Equal("100", await _client.ReadAsync(1, second, "balance"));
         Assert.Equal("100", await _client.ReadAsync(2, reader, "balance"));
@@ -77,14 +89,24 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         var refused = await _client.CommitAsync(1, second);
 
         Assert.Null(committed.Failure);
-        Assert.Equal((ErrorCode.TransactionConflict, Outcome.NotApplied), (refused.Failure!.Code, refused.Failure.Outcome));
+        Assert.Equal(
+            (ErrorCode.TransactionConflict, Outcome.NotApplied),
+            (refused.Failure!.Code, refused.Failure.Outcome)
+        );
         var key = Assert.Single(refused.Failure.Keys);
         Assert.Equal((_client.Keyspace, "balance"), (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)));
         Assert.Equal("100", await _client.ReadAsync(2, reader, "balance"));
         Assert.Equal("150", await _client.GetAsync(1, "balance"));
         Assert.Equal("100", await _client.GetAsync(1, "balance", committed.CommitTimestamp.Previous));
         Assert.Equal("150", await _client.GetAsync(1, "balance", committed.CommitTimestamp));
-        Assert.Equal("100", await _client.ReadAsync(0, await _client.BeginAsync(0, readOnly: true, asOf: committed.CommitTimestamp.Previous), "balance"));
+        Assert.Equal(
+            "100",
+            await _client.ReadAsync(
+                0,
+                await _client.BeginAsync(0, readOnly: true, asOf: committed.CommitTimestamp.Previous),
+                "balance"
+            )
+        );
         Assert.Equal(TransactionStatus.Committed, (await _client.KnownAsync(2, first)).Status);
         Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(2, second)).Status);
     }
@@ -92,25 +114,40 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     [Theory]
     [InlineData("a", "b")]
     [InlineData("a", "x")]
-    public async Task One_request_checks_reads_writes_and_counts_in_one_range_and_over_several(string first, string second)
+    public async Task One_request_checks_reads_writes_and_counts_in_one_range_and_over_several(
+        string first,
+        string second
+    )
     {
         await _client.PutAsync(0, first, "there");
 
-        var result = await _client.TransactAsync(1, new TransactRequest
-        {
-            Checks = [_client.Check(first, CheckKind.ValueEquals, "there")],
-            Reads = [_client.Read(first), _client.Read(second)],
-            Writes = [_client.Write(first, "changed"), _client.Increment(second, 5)],
-        });
-        var refused = await _client.TransactAsync(2, new TransactRequest
-        {
-            Checks = [_client.Check(first, CheckKind.ValueEquals, "there")],
-            Writes = [_client.Write(first, "never"), _client.Increment(second, 5)],
-        });
+        var result = await _client.TransactAsync(
+            1,
+            new TransactRequest
+            {
+                Checks = [_client.Check(first, CheckKind.ValueEquals, "there")],
+                Reads = [_client.Read(first), _client.Read(second)],
+                Writes = [_client.Write(first, "changed"), _client.Increment(second, 5)],
+            }
+        );
+        var refused = await _client.TransactAsync(
+            2,
+            new TransactRequest
+            {
+                Checks = [_client.Check(first, CheckKind.ValueEquals, "there")],
+                Writes = [_client.Write(first, "never"), _client.Increment(second, 5)],
+            }
+        );
 
         Assert.Null(result.Failure);
         Assert.True(result.Committed);
-        Assert.Equal((first, "there"), (Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Key.Span), Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Value.Span)));
+        Assert.Equal(
+            (first, "there"),
+            (
+                Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Key.Span),
+                Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Value.Span)
+            )
+        );
         Assert.Null(result.Reads[1].Item);
         Assert.Equal([null, 5], result.Increments);
         Assert.Null(refused.Failure);
@@ -124,14 +161,24 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     [InlineData("a", "x")]
     public async Task Increments_keep_expiries_in_one_range_and_over_several(string first, string second)
     {
-        TransactWrite[] increments = [.. new[] { first, second }.Select(key => _client.Increment(key, 1))
-            .Select(write => write with { Write = write.Write with { TimeToLive = TimeSpan.FromHours(1) } })];
+        TransactWrite[] increments =
+        [
+            .. new[] { first, second }
+                .Select(key => _client.Increment(key, 1))
+                .Select(write => write with { Write = write.Write with { TimeToLive = TimeSpan.FromHours(1) } }),
+        ];
         var created = await _client.TransactAsync(0, new TransactRequest { Writes = increments });
         for (var node = 0; node < 3; node++)
-            Assert.Equal([node + 2, node + 2], (await _client.TransactAsync(node, new TransactRequest { Writes = increments })).Increments);
+            Assert.Equal(
+                [node + 2, node + 2],
+                (await _client.TransactAsync(node, new TransactRequest { Writes = increments })).Increments
+            );
 
         foreach (var key in new[] { first, second })
-            Assert.Equal(created.CommitTimestamp.Add(TimeSpan.FromHours(1)), (await _cluster.GetAsync(0, _client.Keyspace, key)).ExpiresAt);
+            Assert.Equal(
+                created.CommitTimestamp.Add(TimeSpan.FromHours(1)),
+                (await _cluster.GetAsync(0, _client.Keyspace, key)).ExpiresAt
+            );
     }
 
     [Theory]
@@ -159,28 +206,52 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         }
 
         Assert.Equal("5", await _client.GetAsync(0, second));
-        var other = await _client.TransactAsync(0, request with { Idempotency = request.Idempotency with { RequestHash = 2 } });
+        var other = await _client.TransactAsync(
+            0,
+            request with
+            {
+                Idempotency = request.Idempotency with { RequestHash = 2 },
+            }
+        );
         Assert.Equal(ErrorCode.IdempotencyMismatch, other.Failure!.Code);
     }
 
     [Fact]
     public async Task A_kept_answer_has_the_keys_of_its_first_answer_also_where_they_are_hashed()
     {
-        await _cluster.Keyspaces(0).CreateAsync(
-            new KeyspaceDescriptor { Name = "hashed", Partitioning = KeyspacePartitioning.Hash, Partitions = 1 }, CancellationToken.None);
+        await _cluster
+            .Keyspaces(0)
+            .CreateAsync(
+                new KeyspaceDescriptor
+                {
+                    Name = "hashed",
+                    Partitioning = KeyspacePartitioning.Hash,
+                    Partitions = 1,
+                },
+                CancellationToken.None
+            );
         var key = "key"u8.ToArray();
         Assert.Null((await _cluster.PutAsync(0, "hashed", "key", "there")).Failure);
         var request = new TransactRequest
         {
             Reads = [new TransactRead("hashed", key, IsScan: false, null, 0)],
-            Writes = [new TransactWrite("hashed", new KeyWrite(key, WriteKind.Put, "1"u8.ToArray(), "", default, null), null)],
+            Writes =
+            [
+                new TransactWrite("hashed", new KeyWrite(key, WriteKind.Put, "1"u8.ToArray(), "", default, null), null),
+            ],
             Idempotency = new IdempotencyStamp("hashed", 1, default),
         };
         for (var node = 0; node < 3; node++)
         {
             var result = await _client.TransactAsync(node, request);
             Assert.Null(result.Failure);
-            Assert.Equal(("key", "there"), (Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Key.Span), Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Value.Span)));
+            Assert.Equal(
+                ("key", "there"),
+                (
+                    Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Key.Span),
+                    Encoding.UTF8.GetString(result.Reads[0].Item!.Value.Value.Span)
+                )
+            );
         }
     }
 
@@ -192,24 +263,35 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         const int Clients = 6;
         const int Each = 10;
         var unknown = 0;
-        var results = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
-        {
-            var committed = 0;
-            for (var i = 0; i < Each; i++)
-            {
-                var result = await _client.TransactAsync(client % 3, new TransactRequest { Writes = [_client.Increment(first, 1), _client.Increment(second, 1)] });
-                committed += result.Failure is null or { Outcome: Outcome.Applied } ? 1 : 0;
-                if (result.Failure is { Outcome: Outcome.Unknown })
-                    Interlocked.Increment(ref unknown);
-            }
+        var results = await Task.WhenAll(
+            Enumerable
+                .Range(0, Clients)
+                .Select(async client =>
+                {
+                    var committed = 0;
+                    for (var i = 0; i < Each; i++)
+                    {
+                        var result = await _client.TransactAsync(
+                            client % 3,
+                            new TransactRequest { Writes = [_client.Increment(first, 1), _client.Increment(second, 1)] }
+                        );
+                        committed += result.Failure is null or { Outcome: Outcome.Applied } ? 1 : 0;
+                        if (result.Failure is { Outcome: Outcome.Unknown })
+                            Interlocked.Increment(ref unknown);
+                    }
 
-            return committed;
-        }));
+                    return committed;
+                })
+        );
 
         var reader = await _client.BeginAsync(0, readOnly: true);
         var counted = await _client.ReadAsync(0, reader, first);
         Assert.Equal(counted, await _client.ReadAsync(0, reader, second));
-        Assert.InRange(int.Parse(counted ?? "0", System.Globalization.CultureInfo.InvariantCulture), results.Sum(), results.Sum() + unknown);
+        Assert.InRange(
+            int.Parse(counted ?? "0", System.Globalization.CultureInfo.InvariantCulture),
+            results.Sum(),
+            results.Sum() + unknown
+        );
         Assert.True(results.Sum() >= Clients * Each / 2, $"{results.Sum()} of {Clients * Each}");
     }
 
@@ -231,7 +313,10 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
                 view = await search.FindDecisionAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None);
                 return view is not { Status: TransactionStatus.Unknown };
             });
-            Assert.Equal((TransactionStatus.Committed, committed.CommitTimestamp), (view!.Status, view.CommitTimestamp));
+            Assert.Equal(
+                (TransactionStatus.Committed, committed.CommitTimestamp),
+                (view!.Status, view.CommitTimestamp)
+            );
         }
     }
 
@@ -240,7 +325,9 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     {
         var transaction = await _client.BeginAsync(0);
         await _client.WriteAsync(0, transaction, "a", "1");
-        Assert.Null(await _cluster.Transactions(1).RollbackAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None));
+        Assert.Null(
+            await _cluster.Transactions(1).RollbackAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None)
+        );
 
         Assert.Equal(TransactionStatus.Aborted, (await _client.KnownAsync(2, transaction)).Status);
         Assert.Equal(ErrorCode.TransactionExpired, (await _client.CommitAsync(2, transaction)).Failure!.Code);

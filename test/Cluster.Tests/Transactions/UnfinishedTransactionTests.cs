@@ -6,7 +6,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Transactions;
 
-/// <summary>Transactions that stay open or unresolved. Each test has its own three nodes, because it counts or changes what a whole node has.</summary>
+/// <summary>
+/// Transactions that stay open or unresolved. Each test has its own three nodes, because it counts or changes what a
+/// whole node has.
+/// </summary>
 public sealed class UnfinishedTransactionTests : IAsyncLifetime
 {
     private readonly TestDirectory _directory = new();
@@ -15,7 +18,13 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(_directory, [1, 1, 1], new StorageOptions(), new Network(), buriesFast: false);
+        _cluster = await GrainDbCluster.StartAsync(
+            _directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: false
+        );
         _client = await TransactionClient.CreateAsync(_cluster, "txn");
     }
 
@@ -32,9 +41,16 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         for (var i = open.Count; i < TransactionLimits.MaxOpenPerNode - 1; i++)
             Assert.Null(open.TryEnter(default));
         var last = await _client.BeginAsync(0);
-        var options = new TransactionOptions(IsolationLevel.Snapshot, ReadOnly: false, default, TransactionLimits.DefaultDuration);
+        var options = new TransactionOptions(
+            IsolationLevel.Snapshot,
+            ReadOnly: false,
+            default,
+            TransactionLimits.DefaultDuration
+        );
 
-        var refused = (await _cluster.Transactions(0).BeginAsync(options, GrainDbCluster.Timeout, CancellationToken.None)).Failure!;
+        var refused = (
+            await _cluster.Transactions(0).BeginAsync(options, GrainDbCluster.Timeout, CancellationToken.None)
+        ).Failure!;
         Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (refused.Code, refused.Outcome));
         await _client.BeginAsync(1);
         Assert.Null(await _cluster.Transactions(0).RollbackAsync(last, GrainDbCluster.Timeout, CancellationToken.None));
@@ -45,22 +61,67 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
     public async Task A_transaction_that_is_forgotten_by_its_client_ends_by_itself()
     {
         var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);
-        var brief = (await _cluster.Transactions(0).BeginAsync(
-            new TransactionOptions(IsolationLevel.Snapshot, ReadOnly: false, default, TimeSpan.FromSeconds(1)), GrainDbCluster.Timeout, CancellationToken.None)).Id;
-        var idle = (await _cluster.Transactions(0).BeginAsync(
-            new TransactionOptions(IsolationLevel.Snapshot, ReadOnly: false, default, TransactionLimits.MaxDuration), GrainDbCluster.Timeout, CancellationToken.None)).Id;
-        var kept = (await _cluster.Transactions(0).BeginAsync(
-            new TransactionOptions(IsolationLevel.Snapshot, ReadOnly: false, default, TransactionLimits.MaxDuration), GrainDbCluster.Timeout, CancellationToken.None)).Id;
-        var refusal = await _cluster.Transactions(1).WriteAsync(brief, "txn", _client.Write("brief", "never").Write, GrainDbCluster.Timeout, CancellationToken.None);
-        Assert.True(refusal is null or { Code: ErrorCode.TransactionExpired }, refusal?.Detail); // its second may be over already
+        var brief = (
+            await _cluster
+                .Transactions(0)
+                .BeginAsync(
+                    new TransactionOptions(IsolationLevel.Snapshot, ReadOnly: false, default, TimeSpan.FromSeconds(1)),
+                    GrainDbCluster.Timeout,
+                    CancellationToken.None
+                )
+        ).Id;
+        var idle = (
+            await _cluster
+                .Transactions(0)
+                .BeginAsync(
+                    new TransactionOptions(
+                        IsolationLevel.Snapshot,
+                        ReadOnly: false,
+                        default,
+                        TransactionLimits.MaxDuration
+                    ),
+                    GrainDbCluster.Timeout,
+                    CancellationToken.None
+                )
+        ).Id;
+        var kept = (
+            await _cluster
+                .Transactions(0)
+                .BeginAsync(
+                    new TransactionOptions(
+                        IsolationLevel.Snapshot,
+                        ReadOnly: false,
+                        default,
+                        TransactionLimits.MaxDuration
+                    ),
+                    GrainDbCluster.Timeout,
+                    CancellationToken.None
+                )
+        ).Id;
+        var refusal = await _cluster
+            .Transactions(1)
+            .WriteAsync(
+                brief,
+                "txn",
+                _client.Write("brief", "never").Write,
+                GrainDbCluster.Timeout,
+                CancellationToken.None
+            );
+        // Its second may be over already.
+        Assert.True(refusal is null or { Code: ErrorCode.TransactionExpired }, refusal?.Detail);
         await _client.WriteAsync(1, idle, "idle", "never");
         await _client.WriteAsync(1, kept, "kept", "1");
 
         // Nobody asks anything of the two; to look is not to use.
         await _cluster.UntilAsync(async () =>
         {
-            Assert.Null((await _cluster.Transactions(2).KeepAliveAsync(kept, GrainDbCluster.Timeout, CancellationToken.None)).Failure);
-            return (await _client.FindAsync(1, brief))!.Status == TransactionStatus.Aborted && (await _client.FindAsync(1, idle))!.Status == TransactionStatus.Aborted;
+            Assert.Null(
+                (
+                    await _cluster.Transactions(2).KeepAliveAsync(kept, GrainDbCluster.Timeout, CancellationToken.None)
+                ).Failure
+            );
+            return (await _client.FindAsync(1, brief))!.Status == TransactionStatus.Aborted
+                && (await _client.FindAsync(1, idle))!.Status == TransactionStatus.Aborted;
         });
         Assert.Equal(1, open.Count);
         Assert.Contains("1 s", (await _client.KnownAsync(1, brief)).Reason, StringComparison.Ordinal);
@@ -81,7 +142,8 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         var committed = await _client.CommitAsync(0, transaction);
         Assert.Null(committed.Failure);
         await gate.Came.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
-        gate.KeepsResolutions = false; // recovery goes through the gate too, if this node leads the range with the intent
+        // Recovery goes through the gate too, if this node leads the range with the intent.
+        gate.KeepsResolutions = false;
 
         // Nobody was told of the decision: whoever comes finds it.
         var written = await _cluster.PutAsync(1, "txn", "a", "later");

@@ -4,8 +4,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Cluster.Tests.Wire;
 
 /// <summary>
-/// What nodes say to each other is in a checked-in listing, so that a change of it shows in review. Ids and aliases are never
-/// reused. <c>GRAINDB_WRITE_CONTRACTS=1</c> writes the listing anew.
+/// What nodes say to each other is in a checked-in listing, so that a change of it shows in review. Ids and aliases are
+/// never reused. <c>GRAINDB_WRITE_CONTRACTS=1</c> writes the listing anew.
 /// </summary>
 public sealed class WireContractTests
 {
@@ -34,7 +34,12 @@ public sealed class WireContractTests
 
     private static IEnumerable<string> Describe(Assembly assembly)
     {
-        foreach (var grain in assembly.GetTypes().Where(type => type.IsInterface && Alias(type) is not null).OrderBy(Alias, StringComparer.Ordinal))
+        foreach (
+            var grain in assembly
+                .GetTypes()
+                .Where(type => type.IsInterface && Alias(type) is not null)
+                .OrderBy(Alias, StringComparer.Ordinal)
+        )
         {
             yield return $"interface {Alias(grain)}";
             foreach (var method in grain.GetMethods().OrderBy(Alias, StringComparer.Ordinal))
@@ -49,9 +54,11 @@ public sealed class WireContractTests
         }
     }
 
-    private static IEnumerable<Type> Records(Assembly assembly) => assembly.GetTypes()
-        .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>() is not null)
-        .OrderBy(Alias, StringComparer.Ordinal);
+    private static IEnumerable<Type> Records(Assembly assembly) =>
+        assembly
+            .GetTypes()
+            .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>() is not null)
+            .OrderBy(Alias, StringComparer.Ordinal);
 
     private static IEnumerable<(uint Id, string Name, Type Type)> Members(Type type) =>
         from property in type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
@@ -65,6 +72,8 @@ public sealed class WireContractTests
     {
         if (type.IsArray)
             return Name(type.GetElementType()!) + "[]";
-        return type.IsGenericType ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(Name))}>" : type.Name;
+        return type.IsGenericType
+            ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(Name))}>"
+            : type.Name;
     }
 }

@@ -20,15 +20,29 @@ public sealed class BackupFileTests : IDisposable
     public void A_flipped_bit_in_any_byte_and_a_cut_at_any_byte_are_named()
     {
         Write("a", at: 1);
-        Assert.Equal([[1, 2, 3], [4, 5]], Verify("a"));
+        Assert.Equal(
+            [
+                [1, 2, 3],
+                [4, 5],
+            ],
+            Verify("a")
+        );
         var whole = File.ReadAllBytes(Path.Combine(_path, "a.backup"));
         for (var at = 0; at < whole.Length; at++)
         {
-            AssertNamed($"flip{at}", [.. whole[..at], (byte)(whole[at] ^ (1 << (at % 8))), .. whole[(at + 1)..]], "damaged");
+            AssertNamed(
+                $"flip{at}",
+                [.. whole[..at], (byte)(whole[at] ^ (1 << (at % 8))), .. whole[(at + 1)..]],
+                "damaged"
+            );
             AssertNamed($"cut{at}", whole[..at], "cut short");
         }
 
-        AssertNamed("swapped", [.. whole[..8], .. whole[19..29], .. whole[8..19], .. whole[29..]], "not those of its manifest");
+        AssertNamed(
+            "swapped",
+            [.. whole[..8], .. whole[19..29], .. whole[8..19], .. whole[29..]],
+            "not those of its manifest"
+        );
 
         void AssertNamed(string name, byte[] content, string words)
         {
@@ -64,20 +78,86 @@ public sealed class BackupFileTests : IDisposable
     public void A_manifest_keeps_every_setting_of_a_keyspace()
     {
         var usual = new KeyspaceDescriptor { Name = "usual" };
-        var saved = usual with { Name = "k", Family = KeyspaceFamily.Eventual, Partitioning = KeyspacePartitioning.Hash, Partitions = 2, SplitKeys = [[7]], ReplicationFactor = 5, CreatedAt = new(9) };
-        saved = saved with { HasDefaultReplicationFactor = true, Retention = TimeSpan.FromDays(2), Conflict = ConflictPolicy.Counter, Sloppy = true, DefaultIsolation = IsolationLevel.Serializable };
+        var saved = usual with
+        {
+            Name = "k",
+            Family = KeyspaceFamily.Eventual,
+            Partitioning = KeyspacePartitioning.Hash,
+            Partitions = 2,
+            SplitKeys =
+            [
+                [7],
+            ],
+            ReplicationFactor = 5,
+            CreatedAt = new(9),
+        };
+        saved = saved with
+        {
+            HasDefaultReplicationFactor = true,
+            Retention = TimeSpan.FromDays(2),
+            Conflict = ConflictPolicy.Counter,
+            Sloppy = true,
+            DefaultIsolation = IsolationLevel.Serializable,
+        };
         HomeRule rule = new("us/", "us") { Survive = Survival.Region, Readers = ["ap"] };
-        saved = saved with { Regions = new() { Home = "eu", Survive = Survival.Region, Readers = ["us"], Rules = [rule], Copies = ["sa"], IsPinned = true } };
+        saved = saved with
+        {
+            Regions = new()
+            {
+                Home = "eu",
+                Survive = Survival.Region,
+                Readers = ["us"],
+                Rules = [rule],
+                Copies = ["sa"],
+                IsPinned = true,
+            },
+        };
 
-        var read = ManifestCodec.Decode(ManifestCodec.Encode(new(default, default, default, 1, null, [new(saved, 1, [[]], false, default, new(8, 0, ""))])))!.Parts[0].Keyspace;
+        var read = ManifestCodec
+            .Decode(
+                ManifestCodec.Encode(
+                    new(
+                        default,
+                        default,
+                        default,
+                        1,
+                        null,
+                        [
+                            new(
+                                saved,
+                                1,
+                                [
+                                    [],
+                                ],
+                                false,
+                                default,
+                                new(8, 0, "")
+                            ),
+                        ]
+                    )
+                )
+            )!
+            .Parts[0]
+            .Keyspace;
 
         Assert.Equal(saved.SplitKeys, read.SplitKeys);
         var (regions, readRule) = (read.Regions!, Assert.Single(read.Regions!.Rules));
-        Assert.Equal(("eu", Survival.Region, "us", "sa", true), (regions.Home, regions.Survive, regions.Readers.Single(), regions.Copies.Single(), regions.IsPinned));
-        Assert.Equal(("us/", "us", Survival.Region, "ap"), (readRule.Prefix, readRule.Home, readRule.Survive, readRule.Readers.Single()));
+        Assert.Equal(
+            ("eu", Survival.Region, "us", "sa", true),
+            (regions.Home, regions.Survive, regions.Readers.Single(), regions.Copies.Single(), regions.IsPinned)
+        );
+        Assert.Equal(
+            ("us/", "us", Survival.Region, "ap"),
+            (readRule.Prefix, readRule.Home, readRule.Survive, readRule.Readers.Single())
+        );
         Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys, Regions = saved.Regions });
-        var notSaved = typeof(KeyspaceDescriptor).GetProperties().Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
-        Assert.Equal([nameof(usual.FailedOverAt), nameof(usual.Generation), nameof(usual.RestoredTo)], notSaved.Select(member => member.Name).Order(StringComparer.Ordinal));
+        var notSaved = typeof(KeyspaceDescriptor)
+            .GetProperties()
+            .Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
+        Assert.Equal(
+            [nameof(usual.FailedOverAt), nameof(usual.Generation), nameof(usual.RestoredTo)],
+            notSaved.Select(member => member.Name).Order(StringComparer.Ordinal)
+        );
     }
 
     [Theory]
@@ -91,9 +171,15 @@ public sealed class BackupFileTests : IDisposable
     [InlineData("a\n")]
     public void A_path_is_no_name(string name) => Assert.False(BackupDirectory.IsName(name));
 
-    private void AssertRefused(string name, string words) => Assert.Contains(words, Assert.Throws<InvalidDataException>(() => Verify(name)).Message, StringComparison.Ordinal);
+    private void AssertRefused(string name, string words) =>
+        Assert.Contains(
+            words,
+            Assert.Throws<InvalidDataException>(() => Verify(name)).Message,
+            StringComparison.Ordinal
+        );
 
-    private List<byte[]> Verify(string name) => [.. Backups.ChainOf(Backups.Open(name)).SelectMany(file => file.ReadBlocks())];
+    private List<byte[]> Verify(string name) =>
+        [.. Backups.ChainOf(Backups.Open(name)).SelectMany(file => file.ReadBlocks())];
 
     private BackupLink Write(string name, ulong at, BackupLink? since = null)
     {
@@ -104,7 +190,27 @@ public sealed class BackupFileTests : IDisposable
             writer.RestartPart();
             writer.Append([1, 2, 3]);
             writer.Append([4, 5]);
-            writer.Finish(new(id, Guid.Empty, new(at), 2, since, [new(new KeyspaceDescriptor { Name = "k" }, 1, [[]], since is not null, Timestamp.Zero, writer.EndPart())]));
+            writer.Finish(
+                new(
+                    id,
+                    Guid.Empty,
+                    new(at),
+                    2,
+                    since,
+                    [
+                        new(
+                            new KeyspaceDescriptor { Name = "k" },
+                            1,
+                            [
+                                [],
+                            ],
+                            since is not null,
+                            Timestamp.Zero,
+                            writer.EndPart()
+                        ),
+                    ]
+                )
+            );
         }
 
         Backups.Publish(id, name);

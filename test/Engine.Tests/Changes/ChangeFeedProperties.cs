@@ -10,8 +10,9 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Changes;
 
 /// <summary>
-/// Through any history of commits, transactions, crashes and collection a reader that goes on from where it stands gets every acknowledged version once and in
-/// order, and nothing else; and one that goes back to any place where it stood gets the same again.
+/// Through any history of commits, transactions, crashes and collection a reader that goes on from where it stands gets
+/// every acknowledged version once and in order, and nothing else; and one that goes back to any place where it stood
+/// gets the same again.
 /// </summary>
 public sealed class ChangeFeedProperties
 {
@@ -44,13 +45,16 @@ public sealed class ChangeFeedProperties
             (20, Gen.Const(StepKind.Read)),
             (5, Gen.Const(StepKind.ReadAgain)),
             (5, Gen.Const(StepKind.Collect)),
-            (3, Gen.Const(StepKind.Crash))),
+            (3, Gen.Const(StepKind.Crash))
+        ),
         Gen.Int[0, 9],
         Gen.Int[0, 9],
-        (kind, key, size) => (kind, key, size)).Array[1, 120];
+        (kind, key, size) => (kind, key, size)
+    ).Array[1, 120];
 
     [Fact]
-    public void Every_acknowledged_version_comes_once_and_in_order() => Histories.Sample(steps => new Run().Carry(steps), iter: Effort.Of(80, 400));
+    public void Every_acknowledged_version_comes_once_and_in_order() =>
+        Histories.Sample(steps => new Run().Carry(steps), iter: Effort.Of(80, 400));
 
     private sealed class Run
     {
@@ -71,14 +75,23 @@ public sealed class ChangeFeedProperties
             while (_prepared.Count > 0)
                 Resolve(0, commit: false, default);
             _rig.Flush();
-            for (var now = _rig.Clock.Now(); _after < now;)
+            for (var now = _rig.Clock.Now(); _after < now; )
                 Read(maxChanges: 3);
             var acknowledged = _writes
                 .Where(write => write.Task.IsCompletedSuccessfully && write.Task.Result.Failure is null)
-                .SelectMany(write => write.Keys.Select(key => (write.Task.Result.Version, Key: key.ToString(), Writer: TransactionId.None)))
+                .SelectMany(write =>
+                    write.Keys.Select(key =>
+                        (write.Task.Result.Version, Key: key.ToString(), Writer: TransactionId.None)
+                    )
+                )
                 .Concat(_committed)
-                .Where(version => !_missed.Exists(missed => version.Version > missed.After && version.Version <= missed.UpTo));
-            Assert.Equal(acknowledged.OrderBy(version => version.Version).ThenBy(version => version.Key, StringComparer.Ordinal), _read);
+                .Where(version =>
+                    !_missed.Exists(missed => version.Version > missed.After && version.Version <= missed.UpTo)
+                );
+            Assert.Equal(
+                acknowledged.OrderBy(version => version.Version).ThenBy(version => version.Key, StringComparer.Ordinal),
+                _read
+            );
         }
 
         private void Step(StepKind kind, int key, int size)
@@ -95,7 +108,10 @@ public sealed class ChangeFeedProperties
                     // One that finds nothing is acknowledged and leaves no version.
                     var name = ((char)('a' + key)).ToString();
                     _rig.Flush();
-                    if (!_prepared.Exists(transaction => transaction.Keys.Contains(name, StringComparison.Ordinal)) && _rig.Read(name) is not null)
+                    if (
+                        !_prepared.Exists(transaction => transaction.Keys.Contains(name, StringComparison.Ordinal))
+                        && _rig.Read(name) is not null
+                    )
                         _writes.Add((name, _rig.Begin(RangeRig.Delete(name))));
                     break;
                 case StepKind.CommitAlone:
@@ -123,16 +139,19 @@ public sealed class ChangeFeedProperties
                     Collect(size);
                     break;
                 case StepKind.Crash:
-                    // The only replica's clock begins again above its log: what was told beyond that is covered by the time that a start takes.
+                    // The only replica's clock begins again above its log: what was told beyond that is covered by the
+                    // time that a start takes.
                     _rig.Time.Advance(_rig.Clock.MaxOffset);
                     _rig = _rig.Restart(_rig.Disk.AfterProcessKill());
                     break;
             }
         }
 
-        private static string KeysOf(int key, int size) => new([.. Enumerable.Range(key, 1 + (size % 3)).Select(index => (char)('a' + index))]);
+        private static string KeysOf(int key, int size) =>
+            new([.. Enumerable.Range(key, 1 + (size % 3)).Select(index => (char)('a' + index))]);
 
-        private static KeyWrite[] PutsOf(string keys, int size) => [.. keys.Select(name => RangeRig.Put(name.ToString(), new string('v', size)))];
+        private static KeyWrite[] PutsOf(string keys, int size) =>
+            [.. keys.Select(name => RangeRig.Put(name.ToString(), new string('v', size)))];
 
         private TransactionWork WorkOf(string keys, int size)
         {
@@ -150,7 +169,11 @@ public sealed class ChangeFeedProperties
         /// <summary>A transaction of this range alone; one that meets another's intent is refused.</summary>
         private void CommitAlone(string keys, int size)
         {
-            if (keys.Any(key => _prepared.Exists(transaction => transaction.Keys.Contains(key, StringComparison.Ordinal))))
+            if (
+                keys.Any(key =>
+                    _prepared.Exists(transaction => transaction.Keys.Contains(key, StringComparison.Ordinal))
+                )
+            )
                 return; // it would wait
             var work = WorkOf(keys, size);
             var committing = _rig.Leader.CommitAsync(RangeCommit.Alone(work)).AsTask();
@@ -194,7 +217,11 @@ public sealed class ChangeFeedProperties
             }
 
             _places.Add((_after, _read.Count));
-            _read.AddRange(answer.Changes.Select(change => (change.Version, Encoding.UTF8.GetString(change.Key.Span), change.Transaction)));
+            _read.AddRange(
+                answer.Changes.Select(change =>
+                    (change.Version, Encoding.UTF8.GetString(change.Key.Span), change.Transaction)
+                )
+            );
             _after = Timestamp.Later(_after, answer.Resolved);
         }
 
@@ -216,21 +243,44 @@ public sealed class ChangeFeedProperties
 
                 if (answer.Resolved <= after)
                     break; // capped by what is on its way
-                again.AddRange(answer.Changes.Select(change => (change.Version, Encoding.UTF8.GetString(change.Key.Span), change.Transaction)));
+                again.AddRange(
+                    answer.Changes.Select(change =>
+                        (change.Version, Encoding.UTF8.GetString(change.Key.Span), change.Transaction)
+                    )
+                );
                 after = answer.Resolved;
             }
 
-            Assert.Equal(_read.Skip(read), again.Where(version => version.Item1 <= _after && !_missed.Exists(missed => version.Item1 > missed.After && version.Item1 <= missed.UpTo)));
+            Assert.Equal(
+                _read.Skip(read),
+                again.Where(version =>
+                    version.Item1 <= _after
+                    && !_missed.Exists(missed => version.Item1 > missed.After && version.Item1 <= missed.UpTo)
+                )
+            );
         }
 
-        private RangeChangesResult Ask(Timestamp after, int maxChanges) => _rig.Leader.ChangesAsync(
-            new RangeChanges { After = after, Generation = 1, MaxChanges = maxChanges }, CancellationToken.None).AsTask().Answered();
+        private RangeChangesResult Ask(Timestamp after, int maxChanges) =>
+            _rig
+                .Leader.ChangesAsync(
+                    new RangeChanges
+                    {
+                        After = after,
+                        Generation = 1,
+                        MaxChanges = maxChanges,
+                    },
+                    CancellationToken.None
+                )
+                .AsTask()
+                .Answered();
 
         /// <summary>Mostly up to where the reader is, sometimes beyond.</summary>
         private void Collect(int size)
         {
             var threshold = size == 0 ? _rig.Clock.Now() : _after.Add(TimeSpan.FromMilliseconds(-10 * size));
-            var raising = _rig.Leader.Retention.RaiseThresholdAsync(threshold < _rig.Clock.Now() ? threshold : _rig.Clock.Last.Previous);
+            var raising = _rig.Leader.Retention.RaiseThresholdAsync(
+                threshold < _rig.Clock.Now() ? threshold : _rig.Clock.Last.Previous
+            );
             _rig.Flush();
             Assert.True(raising.IsCompletedSuccessfully);
             _rig.Replica.CollectGarbageSlice(64);

@@ -35,7 +35,10 @@ public sealed class ChangeMergerTests
         var taken = merger.Take(100, 100);
 
         Assert.Equal([1, 5, 6, 2], taken.Select(next => (int)next.Change.Key.Span[0]));
-        Assert.Equal([(20UL, 1), (20UL, 2), (20UL, 0), (25UL, 0)], taken.Select(next => (next.Position.Timestamp.Value, next.Position.Delivered)));
+        Assert.Equal(
+            [(20UL, 1), (20UL, 2), (20UL, 0), (25UL, 0)],
+            taken.Select(next => (next.Position.Timestamp.Value, next.Position.Delivered))
+        );
     }
 
     [Fact]
@@ -61,7 +64,10 @@ public sealed class ChangeMergerTests
         Assert.Equal(inside, merger.Position);
 
         merger.Add(0, Answer(resolved: 20, Change(1, 20), Change(2, 20)));
-        Assert.Equal((2, new FeedPosition(new Timestamp(20), 0, 1)), merger.Take(100, 100).Select(next => ((int)next.Change.Key.Span[0], next.Position)).Single());
+        Assert.Equal(
+            (2, new FeedPosition(new Timestamp(20), 0, 1)),
+            merger.Take(100, 100).Select(next => ((int)next.Change.Key.Span[0], next.Position)).Single()
+        );
     }
 
     [Fact]
@@ -76,29 +82,50 @@ public sealed class ChangeMergerTests
         Assert.Equal(0, merger.WaitingBytes);
     }
 
-    /// <summary>Whatever the sources answer in which pieces, and wherever readers stop and go on: all of it, once, in order, always with the same positions.</summary>
+    /// <summary>
+    /// Whatever the sources answer in which pieces, and wherever readers stop and go on: all of it, once, in order,
+    /// always with the same positions.
+    /// </summary>
     [Fact]
     public void Any_reader_that_goes_on_at_any_position_sees_the_same_feed() =>
-        Gen.Select(Gen.Int[1, 4], Histories, Gen.Int[0, int.MaxValue]).Sample((sources, history, seed) =>
-        {
-            var all = ReadAll(sources, history, Beginning, new Random(seed));
-            Assert.Equal(
-                history.Distinct().OrderBy(change => change.Version).ThenBy(change => change.Key).Select(change => ((byte)change.Key, (ulong)change.Version)),
-                all.Select(next => (next.Change.Key.Span[0], next.Change.Version.Value)));
-            Assert.Equal(all.Count, all.Select(next => next.Position).Distinct().Count());
-            for (var read = 0; read < all.Count; read++)
-            {
-                var rest = ReadAll(sources, history, all[read].Position, new Random(seed + read));
-                Assert.Equal(Described(all.Skip(read + 1)), Described(rest));
-            }
-        }, iter: Effort.Of(40, 200));
+        Gen.Select(Gen.Int[1, 4], Histories, Gen.Int[0, int.MaxValue])
+            .Sample(
+                (sources, history, seed) =>
+                {
+                    var all = ReadAll(sources, history, Beginning, new Random(seed));
+                    Assert.Equal(
+                        history
+                            .Distinct()
+                            .OrderBy(change => change.Version)
+                            .ThenBy(change => change.Key)
+                            .Select(change => ((byte)change.Key, (ulong)change.Version)),
+                        all.Select(next => (next.Change.Key.Span[0], next.Change.Version.Value))
+                    );
+                    Assert.Equal(all.Count, all.Select(next => next.Position).Distinct().Count());
+                    for (var read = 0; read < all.Count; read++)
+                    {
+                        var rest = ReadAll(sources, history, all[read].Position, new Random(seed + read));
+                        Assert.Equal(Described(all.Skip(read + 1)), Described(rest));
+                    }
+                },
+                iter: Effort.Of(40, 200)
+            );
 
-    private static readonly Gen<(int Key, int Version)[]> Histories = Gen.Select(Gen.Int[0, 9], Gen.Int[11, 25]).Array[0, 40];
+    private static readonly Gen<(int Key, int Version)[]> Histories = Gen.Select(Gen.Int[0, 9], Gen.Int[11, 25]).Array[
+        0,
+        40
+    ];
 
-    private static IEnumerable<(FeedPosition, byte, ulong)> Described(IEnumerable<(FeedPosition Position, RangeChange Change)> changes) =>
-        changes.Select(next => (next.Position, next.Change.Key.Span[0], next.Change.Version.Value));
+    private static IEnumerable<(FeedPosition, byte, ulong)> Described(
+        IEnumerable<(FeedPosition Position, RangeChange Change)> changes
+    ) => changes.Select(next => (next.Position, next.Change.Key.Span[0], next.Change.Version.Value));
 
-    private static List<(FeedPosition Position, RangeChange Change)> ReadAll(int sources, (int Key, int Version)[] history, FeedPosition from, Random random)
+    private static List<(FeedPosition Position, RangeChange Change)> ReadAll(
+        int sources,
+        (int Key, int Version)[] history,
+        FeedPosition from,
+        Random random
+    )
     {
         const ulong Last = 26;
         var merger = new ChangeMerger(from, sources);
@@ -108,9 +135,15 @@ public sealed class ChangeMergerTests
             var source = random.Next(sources);
             var after = merger.FrontierOf(source).Value;
             var resolved = Math.Min(Last, after + (ulong)random.Next(4));
-            var answered = history.Distinct()
-                .Where(change => change.Key * sources / 10 == source && (ulong)change.Version > after && (ulong)change.Version <= resolved)
-                .OrderBy(change => change.Version).ThenBy(change => change.Key)
+            var answered = history
+                .Distinct()
+                .Where(change =>
+                    change.Key * sources / 10 == source
+                    && (ulong)change.Version > after
+                    && (ulong)change.Version <= resolved
+                )
+                .OrderBy(change => change.Version)
+                .ThenBy(change => change.Key)
                 .Select(change => Change(change.Key, change.Version));
             merger.Add(source, Answer(resolved, [.. answered]));
             read.AddRange(merger.Take(1 + random.Next(3), 1 + random.Next(4)));
@@ -122,10 +155,21 @@ public sealed class ChangeMergerTests
         return read;
     }
 
-    private static IEnumerable<int> Versions(List<(FeedPosition Position, RangeChange Change)> taken) => taken.Select(next => (int)next.Change.Version.Value);
+    private static IEnumerable<int> Versions(List<(FeedPosition Position, RangeChange Change)> taken) =>
+        taken.Select(next => (int)next.Change.Version.Value);
 
-    private static RangeChangesResult Answer(ulong resolved, params RangeChange[] changes) => new() { Changes = changes, Resolved = new Timestamp(resolved) };
+    private static RangeChangesResult Answer(ulong resolved, params RangeChange[] changes) =>
+        new() { Changes = changes, Resolved = new Timestamp(resolved) };
 
     private static RangeChange Change(int key, int version) =>
-        new(new[] { (byte)key }, new Timestamp((ulong)version), false, default, default, "", default, TransactionId.None);
+        new(
+            new[] { (byte)key },
+            new Timestamp((ulong)version),
+            false,
+            default,
+            default,
+            "",
+            default,
+            TransactionId.None
+        );
 }

@@ -22,8 +22,15 @@ public sealed class RangeChangeFeedTests
         var answer = Read(rig, first.Previous);
 
         Assert.Equal(
-            [("b", first, false, default), ("a", second, false, default), ("b", third, true, first), ("a", fourth, false, second), ("b", fourth, false, default(Timestamp))],
-            answer.Changes.Select(change => (KeyOf(change), change.Version, change.Deleted, change.Previous)));
+            [
+                ("b", first, false, default),
+                ("a", second, false, default),
+                ("b", third, true, first),
+                ("a", fourth, false, second),
+                ("b", fourth, false, default(Timestamp)),
+            ],
+            answer.Changes.Select(change => (KeyOf(change), change.Version, change.Deleted, change.Previous))
+        );
         Assert.Equal("text/plain", answer.Changes[0].ContentType);
         Assert.Equal("1", Encoding.UTF8.GetString(answer.Changes[0].Value.Span));
         Assert.Equal(["a", "b"], Read(rig, third).Changes.Select(KeyOf));
@@ -43,7 +50,10 @@ public sealed class RangeChangeFeedTests
 
         Assert.Empty(meanwhile.Changes);
         Assert.True(meanwhile.Resolved < writing.Answered().Version);
-        Assert.Equal([writing.Answered().Version], Read(rig, meanwhile.Resolved).Changes.Select(change => change.Version));
+        Assert.Equal(
+            [writing.Answered().Version],
+            Read(rig, meanwhile.Resolved).Changes.Select(change => change.Version)
+        );
     }
 
     [Fact]
@@ -140,7 +150,10 @@ public sealed class RangeChangeFeedTests
         for (var i = 0; i < ChangeWatchers.MaxWatchers; i++)
             Assert.False(Wait(rig, after).IsCompleted);
 
-        Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (Wait(rig, after).Answered().Failure!.Code, Wait(rig, after).Answered().Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.Overloaded, Outcome.NotApplied),
+            (Wait(rig, after).Answered().Failure!.Code, Wait(rig, after).Answered().Failure!.Outcome)
+        );
         Assert.Null(Read(rig, after).Failure);
     }
 
@@ -172,14 +185,13 @@ public sealed class RangeChangeFeedTests
         var before = Previous();
 
         Raise(rig, threshold);
-        while (!rig.Replica.CollectGarbageSlice(1))
-        {
-        }
+        while (!rig.Replica.CollectGarbageSlice(1)) { }
 
         Assert.Equal([("deleted", default), ("expired", default), ("kept", kept)], before);
         Assert.Equal(before, Previous());
 
-        IEnumerable<(string, Timestamp)> Previous() => [.. Read(rig, threshold).Changes.Select(change => (KeyOf(change), change.Previous))];
+        IEnumerable<(string, Timestamp)> Previous() =>
+            [.. Read(rig, threshold).Changes.Select(change => (KeyOf(change), change.Previous))];
     }
 
     [Fact]
@@ -188,7 +200,10 @@ public sealed class RangeChangeFeedTests
         var rig = RangeRig.New();
 
         Assert.Equal(ErrorCode.InvalidRequest, Read(rig, rig.Clock.Now().Add(TimeSpan.FromMinutes(1))).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, Wait(rig, Timestamp.Zero, atLeast: rig.Clock.Now().Add(TimeSpan.FromMinutes(1))).Answered().Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            Wait(rig, Timestamp.Zero, atLeast: rig.Clock.Now().Add(TimeSpan.FromMinutes(1))).Answered().Failure!.Code
+        );
     }
 
     [Fact]
@@ -213,7 +228,18 @@ public sealed class RangeChangeFeedTests
         wanted = rig.Clock.Now().Add(TimeSpan.FromSeconds(-1));
         Assert.Equal(wanted, Raise(rig, wanted));
 
-        void Renew() => _ = rig.Leader.ChangesAsync(Request(rig.Clock.Now(), wait: 0) with { Feed = feed, Hold = hold }, CancellationToken.None).AsTask().Answered();
+        void Renew() =>
+            _ = rig
+                .Leader.ChangesAsync(
+                    Request(rig.Clock.Now(), wait: 0) with
+                    {
+                        Feed = feed,
+                        Hold = hold,
+                    },
+                    CancellationToken.None
+                )
+                .AsTask()
+                .Answered();
     }
 
     [Fact]
@@ -226,7 +252,10 @@ public sealed class RangeChangeFeedTests
         foreach (var isRemembered in (bool[])[false, true])
         {
             Assert.Equal(isRemembered, rig.Replica.Store.RecentAfter < first);
-            var answer = rig.Leader.ChangesAsync(Request(first.Previous, wait: 0) with { MaxChanges = 2 }, CancellationToken.None).AsTask().Answered();
+            var answer = rig
+                .Leader.ChangesAsync(Request(first.Previous, wait: 0) with { MaxChanges = 2 }, CancellationToken.None)
+                .AsTask()
+                .Answered();
             Assert.Equal([first, first, first], answer.Changes.Select(change => change.Version));
             Assert.Equal(second.Previous, answer.Resolved);
             if (isRemembered)
@@ -265,14 +294,35 @@ public sealed class RangeChangeFeedTests
         return raising.Answered();
     }
 
-    private static RangeChangesResult Read(RangeRig rig, Timestamp after) => rig.Leader.ChangesAsync(Request(after, wait: 0), CancellationToken.None).AsTask().Answered();
+    private static RangeChangesResult Read(RangeRig rig, Timestamp after) =>
+        rig.Leader.ChangesAsync(Request(after, wait: 0), CancellationToken.None).AsTask().Answered();
 
-    private static Task<RangeChangesResult> Wait(RangeRig rig, Timestamp after, string start = "", string? end = null, Timestamp? atLeast = null) =>
-        rig.Leader.ChangesAsync(
-            Request(after, wait: 5) with { Start = Encoding.UTF8.GetBytes(start), End = end is null ? null : Encoding.UTF8.GetBytes(end), AtLeast = atLeast ?? Timestamp.Max },
-            CancellationToken.None).AsTask();
+    private static Task<RangeChangesResult> Wait(
+        RangeRig rig,
+        Timestamp after,
+        string start = "",
+        string? end = null,
+        Timestamp? atLeast = null
+    ) =>
+        rig
+            .Leader.ChangesAsync(
+                Request(after, wait: 5) with
+                {
+                    Start = Encoding.UTF8.GetBytes(start),
+                    End = end is null ? null : Encoding.UTF8.GetBytes(end),
+                    AtLeast = atLeast ?? Timestamp.Max,
+                },
+                CancellationToken.None
+            )
+            .AsTask();
 
-    private static RangeChanges Request(Timestamp after, int wait) => new() { After = after, Generation = 1, Wait = TimeSpan.FromSeconds(wait) };
+    private static RangeChanges Request(Timestamp after, int wait) =>
+        new()
+        {
+            After = after,
+            Generation = 1,
+            Wait = TimeSpan.FromSeconds(wait),
+        };
 
     private static string KeyOf(RangeChange change) => Encoding.UTF8.GetString(change.Key.Span);
 }

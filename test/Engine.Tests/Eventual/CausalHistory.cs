@@ -16,7 +16,8 @@ internal abstract record CausalStep
 }
 
 /// <summary>
-/// A key at a few replicas without a network: writes and merges in any order, as the engine does them. Beside it the oracle that tracks causality by plain sets of dots.
+/// A key at a few replicas without a network: writes and merges in any order, as the engine does them. Beside it the
+/// oracle that tracks causality by plain sets of dots.
 /// </summary>
 internal sealed class CausalHistory
 {
@@ -42,9 +43,21 @@ internal sealed class CausalHistory
 
     public static Guid Actor(int replica) => new(replica + 1, 0, 0, new byte[8]);
 
-    public static Gen<CausalStep[]> Steps(Gen<EventualWrite> write, int most = 40) => Gen.Frequency(
-        (3, Gen.Select(Gen.Int[0, Replicas - 1], Gen.Int[-1, Replicas - 1], write, (at, seen, what) => (CausalStep)new CausalStep.Write(at, seen, what))),
-        (2, Gen.Select(Gen.Int[0, Replicas - 1], Gen.Int[0, Replicas - 1], (into, from) => (CausalStep)new CausalStep.Merge(into, from)))).Array[1, most];
+    public static Gen<CausalStep[]> Steps(Gen<EventualWrite> write, int most = 40) =>
+        Gen.Frequency(
+            (
+                3,
+                Gen.Select(Gen.Int[0, Replicas - 1], Gen.Int[-1, Replicas - 1], write, (at, seen, what) =>
+                    (CausalStep)new CausalStep.Write(at, seen, what)
+                )
+            ),
+            (
+                2,
+                Gen.Select(Gen.Int[0, Replicas - 1], Gen.Int[0, Replicas - 1], (into, from) =>
+                    (CausalStep)new CausalStep.Merge(into, from)
+                )
+            )
+        ).Array[1, most];
 
     public static CausalHistory Run(ConflictPolicy policy, int[] skews, CausalStep[] steps)
     {
@@ -77,7 +90,13 @@ internal sealed class CausalHistory
 
     private void Write(CausalStep.Write step)
     {
-        var what = step.SeenAt < 0 ? step.What : step.What with { Context = CausalContext.Of(States[step.SeenAt], step.What.Key.Span).Encode() };
+        var what =
+            step.SeenAt < 0
+                ? step.What
+                : step.What with
+                {
+                    Context = CausalContext.Of(States[step.SeenAt], step.What.Key.Span).Encode(),
+                };
         var dot = new Dot(Actor(step.At), ++_counter);
         var now = Timestamp.FromParts(_milliseconds++ + _skews[step.At], 0);
         if (WriteEvaluator.Evaluate(_policy, States[step.At], what, dot, now, out var written) is { } failure)
@@ -103,4 +122,10 @@ internal sealed class CausalHistory
 /// <param name="Known">All that its coordinator had heard of.</param>
 /// <param name="Context">All that the writer had heard of; null when he did not say.</param>
 /// <param name="What">What was asked for.</param>
-internal sealed record OneWrite(EvaluatedWrite Written, HashSet<Dot> Seen, HashSet<Dot> Known, HashSet<Dot>? Context, EventualWrite What);
+internal sealed record OneWrite(
+    EvaluatedWrite Written,
+    HashSet<Dot> Seen,
+    HashSet<Dot> Known,
+    HashSet<Dot>? Context,
+    EventualWrite What
+);

@@ -74,9 +74,19 @@ public sealed class ConflictDismissalTests
     {
         var written = rig.Write(ReplicaRig.Put(key, "earlier"));
         var winner = new Dot(Other, written.Dot.Counter);
-        var sibling = new Sibling(winner, written.Timestamp.Next, IsTombstone: false, default, Encoding.UTF8.GetBytes("later"));
+        var sibling = new Sibling(
+            winner,
+            written.Timestamp.Next,
+            IsTombstone: false,
+            default,
+            Encoding.UTF8.GetBytes("later")
+        );
         var theirs = DottedSet.Of(VersionVector.Empty.With(winner), sibling);
-        var merged = rig.Run(rig.Replica.MergeAsync(new MergeRequest(ReplicaRig.Id, 1, 0, [new(Encoding.UTF8.GetBytes(key), DottedSetCodec.Encode(theirs))])));
+        var merged = rig.Run(
+            rig.Replica.MergeAsync(
+                new MergeRequest(ReplicaRig.Id, 1, 0, [new(Encoding.UTF8.GetBytes(key), DottedSetCodec.Encode(theirs))])
+            )
+        );
         Assert.Equal(EventualOutcome.Done, merged.Outcome);
         return rig.Replica.GetConflicts(Lsn.Zero, 10)[^1].Record;
     }

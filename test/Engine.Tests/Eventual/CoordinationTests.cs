@@ -167,7 +167,11 @@ public sealed class CoordinationTests
         trio.Write("node1", ReplicaRig.Put("k", "v"), EventualLevel.Quorum);
         trio.Heal();
         var replacement = new ReplicaDescriptor("node3", new Guid(33, 0, 0, new byte[8]));
-        trio.Configuration = trio.Configuration with { Version = 2, Members = [EventualTrio.IdOf("node1"), EventualTrio.IdOf("node2"), replacement] };
+        trio.Configuration = trio.Configuration with
+        {
+            Version = 2,
+            Members = [EventualTrio.IdOf("node1"), EventualTrio.IdOf("node2"), replacement],
+        };
         trio.Open(replacement, ReplicaStanding.Later);
         Assert.True(trio.Run(trio.Replica("node3").JoinAsync(0)));
 
@@ -255,18 +259,29 @@ public sealed class CoordinationTests
     public void Levels_are_met_in_the_old_and_in_the_new_set()
     {
         var trio = new EventualTrio();
-        trio.Configuration = new(2, [.. trio.Configuration.Members], [EventualTrio.IdOf("node3"), EventualTrio.IdOf("node4"), EventualTrio.IdOf("node5")], []);
+        trio.Configuration = new(
+            2,
+            [.. trio.Configuration.Members],
+            [EventualTrio.IdOf("node3"), EventualTrio.IdOf("node4"), EventualTrio.IdOf("node5")],
+            []
+        );
         trio.Open(EventualTrio.IdOf("node4"), ReplicaStanding.First);
         trio.Open(EventualTrio.IdOf("node5"), ReplicaStanding.First);
 
         trio.Isolate("node4");
         trio.Isolate("node5");
-        Assert.Equal(Outcome.Unknown, trio.Write("node1", ReplicaRig.Put("a", "v"), EventualLevel.Quorum).Failure!.Outcome);
+        Assert.Equal(
+            Outcome.Unknown,
+            trio.Write("node1", ReplicaRig.Put("a", "v"), EventualLevel.Quorum).Failure!.Outcome
+        );
         Assert.Equal(ErrorCode.Unavailable, trio.Read("node1", "a", EventualLevel.Quorum).Failure!.Code);
         trio.Heal();
         trio.Isolate("node1");
         trio.Isolate("node2");
-        Assert.Equal(Outcome.Unknown, trio.Write("node4", ReplicaRig.Put("b", "v"), EventualLevel.Quorum).Failure!.Outcome);
+        Assert.Equal(
+            Outcome.Unknown,
+            trio.Write("node4", ReplicaRig.Put("b", "v"), EventualLevel.Quorum).Failure!.Outcome
+        );
         trio.Heal();
         Assert.Null(trio.Write("node1", ReplicaRig.Put("c", "v"), EventualLevel.Quorum).Failure);
         Assert.Null(trio.Read("node5", "c", EventualLevel.Quorum).Failure);
@@ -292,13 +307,27 @@ public sealed class CoordinationTests
         Assert.Equal(["node1"], asked);
 
         asked.Clear();
-        var refusing = new WriteForwarding(_ => true, replica => Answer(replica, EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Overloaded, "full"))));
+        var refusing = new WriteForwarding(
+            _ => true,
+            replica => Answer(replica, EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Overloaded, "full")))
+        );
         Assert.Equal(Outcome.NotApplied, trio.Run(refusing.RunAsync(trio.Configuration, "node2")).Failure!.Outcome);
         Assert.Equal(["node2", "node1", "node3"], asked);
 
         asked.Clear();
-        var behind = new WriteForwarding(_ => true, replica => Answer(
-            replica, EventualWriteResult.Failed(Failure.NotApplied(replica.Node == "node1" ? ErrorCode.RangeMoved : ErrorCode.Unavailable, "not now"))));
+        var behind = new WriteForwarding(
+            _ => true,
+            replica =>
+                Answer(
+                    replica,
+                    EventualWriteResult.Failed(
+                        Failure.NotApplied(
+                            replica.Node == "node1" ? ErrorCode.RangeMoved : ErrorCode.Unavailable,
+                            "not now"
+                        )
+                    )
+                )
+        );
         Assert.Equal(ErrorCode.RangeMoved, trio.Run(behind.RunAsync(trio.Configuration, "node9")).Failure!.Code);
         Assert.Equal(["node1", "node2", "node3"], asked);
 
@@ -313,7 +342,12 @@ public sealed class CoordinationTests
     public void Counters_add_up_whoever_counted_and_however_often_states_came()
     {
         var trio = new EventualTrio(ConflictPolicy.Counter);
-        var increment = new EventualWrite { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = CrdtOperation.Increment(5) };
+        var increment = new EventualWrite
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = CrdtOperation.Increment(5),
+        };
         foreach (var node in (string[])["node1", "node2", "node3", "node1"])
         {
             trio.Isolate(node);
@@ -372,7 +406,9 @@ public sealed class CoordinationTests
         Assert.True(coordination.IsOutdated);
 
         trio.Configuration = trio.Configuration with { Version = 2 };
-        var taken = trio.Run(trio.NewWrite("node1", EventualLevel.All).SpreadAsync(write, coordination.Local!, TimeSpan.FromSeconds(2)));
+        var taken = trio.Run(
+            trio.NewWrite("node1", EventualLevel.All).SpreadAsync(write, coordination.Local!, TimeSpan.FromSeconds(2))
+        );
         Assert.Null(taken.Failure);
         Assert.Equal(coordination.Local!.Dot, taken.Dot);
         foreach (var node in (string[])["node1", "node2", "node3"])

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 
-/// <summary>The machine of one replica stops anywhere; what was acknowledged is there, and no dot names two writes.</summary>
+/// <summary>
+/// The machine of one replica stops anywhere; what was acknowledged is there, and no dot names two writes.
+/// </summary>
 public sealed class EventualCrashTests
 {
     private static readonly string[] Keys = ["a", "b", "c", "d"];
@@ -23,7 +25,8 @@ public sealed class EventualCrashTests
         (3, Gen.Select(AnyKey, Gen.ULong[1, 30], (key, counter) => (Step)new Step.Merge(key, counter))),
         (1, Gen.Const((Step)new Step.Round())),
         (1, Gen.Const((Step)new Step.Checkpoint())),
-        (1, Gen.Const((Step)new Step.Repair())));
+        (1, Gen.Const((Step)new Step.Repair()))
+    );
 
     private abstract record Step
     {
@@ -46,7 +49,14 @@ public sealed class EventualCrashTests
         var operations = RunToEnd().Operations;
         for (var operation = 0; operation < operations; operation++)
         {
-            foreach (var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(operation) })
+            foreach (
+                var outcome in new[]
+                {
+                    CrashOutcome.LoseUnsynced,
+                    CrashOutcome.KeepUnsynced,
+                    CrashOutcome.Random(operation),
+                }
+            )
                 CrashAndCheck(new() { Faults = o => o.Index == operation ? DiskFault.Crash : DiskFault.None }, outcome);
         }
     }
@@ -56,27 +66,39 @@ public sealed class EventualCrashTests
     {
         var bytes = RunToEnd().BytesWritten;
         for (var crashAt = 1L; crashAt <= bytes; crashAt += 7)
-            CrashAndCheck(new() { CrashAtByte = crashAt }, (crashAt % 3) switch { 0 => CrashOutcome.LoseUnsynced, 1 => CrashOutcome.KeepUnsynced, _ => CrashOutcome.Random((int)crashAt) });
+            CrashAndCheck(
+                new() { CrashAtByte = crashAt },
+                (crashAt % 3) switch
+                {
+                    0 => CrashOutcome.LoseUnsynced,
+                    1 => CrashOutcome.KeepUnsynced,
+                    _ => CrashOutcome.Random((int)crashAt),
+                }
+            );
     }
 
     [Fact]
     public void Any_workload_survives_any_number_of_crashes() =>
-        Gen.Select(Gen.Select(AnyStep.List[1, 25], Gen.Int[0, 60], Gen.Int).List[1, 5], Gen.Bool).Sample((lives, torn) =>
-        {
-            var life = new Life();
-            var disk = new FaultyFileSystem();
-            foreach (var (steps, stop, seed) in lives)
-            {
-                if (torn)
-                    disk.CrashAtByte = stop * 97L;
-                else
-                    disk.Faults = o => o.Index == stop ? DiskFault.Crash : DiskFault.None;
-                life.Run(disk, steps);
-                disk = disk.AfterPowerLoss(CrashOutcome.Random(seed));
-                life.Check(disk);
-                disk = disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
-            }
-        }, iter: Effort.Of(300, 1500));
+        Gen.Select(Gen.Select(AnyStep.List[1, 25], Gen.Int[0, 60], Gen.Int).List[1, 5], Gen.Bool)
+            .Sample(
+                (lives, torn) =>
+                {
+                    var life = new Life();
+                    var disk = new FaultyFileSystem();
+                    foreach (var (steps, stop, seed) in lives)
+                    {
+                        if (torn)
+                            disk.CrashAtByte = stop * 97L;
+                        else
+                            disk.Faults = o => o.Index == stop ? DiskFault.Crash : DiskFault.None;
+                        life.Run(disk, steps);
+                        disk = disk.AfterPowerLoss(CrashOutcome.Random(seed));
+                        life.Check(disk);
+                        disk = disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
+                    }
+                },
+                iter: Effort.Of(300, 1500)
+            );
 
     /// <summary>The checks are not blind: an acknowledgement before the sync is found.</summary>
     [Fact]
@@ -105,11 +127,29 @@ public sealed class EventualCrashTests
 
     private static List<Step> Workload { get; } =
     [
-        new Step.Put("a", false, 20), new Step.Put("a", false, 90), new Step.Merge("a", 3), new Step.Put("a", true, 10), new Step.Put("b", false, 200), new Step.Delete("b"), new Step.Checkpoint(),
-        new Step.Round(), new Step.Put("b", false, 150), new Step.Merge("c", 7), new Step.Delete("c"), new Step.Repair(), new Step.Checkpoint(),
-        new Step.Put("c", false, 100), new Step.Put("d", true, 180),
-        new Step.Delete("a"), new Step.Delete("d"), new Step.Round(), new Step.Put("d", false, 170), new Step.Checkpoint(), new Step.Put("a", true, 190),
-        new Step.Merge("d", 9), new Step.Put("d", true, 160),
+        new Step.Put("a", false, 20),
+        new Step.Put("a", false, 90),
+        new Step.Merge("a", 3),
+        new Step.Put("a", true, 10),
+        new Step.Put("b", false, 200),
+        new Step.Delete("b"),
+        new Step.Checkpoint(),
+        new Step.Round(),
+        new Step.Put("b", false, 150),
+        new Step.Merge("c", 7),
+        new Step.Delete("c"),
+        new Step.Repair(),
+        new Step.Checkpoint(),
+        new Step.Put("c", false, 100),
+        new Step.Put("d", true, 180),
+        new Step.Delete("a"),
+        new Step.Delete("d"),
+        new Step.Round(),
+        new Step.Put("d", false, 170),
+        new Step.Checkpoint(),
+        new Step.Put("a", true, 190),
+        new Step.Merge("d", 9),
+        new Step.Put("d", true, 160),
     ];
 
     private static FaultyFileSystem RunToEnd()
@@ -133,7 +173,10 @@ public sealed class EventualCrashTests
     /// <summary>One incarnation through all its restarts, beside what it acknowledged.</summary>
     private sealed class Life
     {
-        private readonly Dictionary<string, DottedSet> _acknowledged = Keys.ToDictionary(key => key, _ => DottedSet.Empty);
+        private readonly Dictionary<string, DottedSet> _acknowledged = Keys.ToDictionary(
+            key => key,
+            _ => DottedSet.Empty
+        );
         private readonly Dictionary<Dot, string> _minted = [];
         private ReplicaStanding _standing = ReplicaStanding.First;
         private HashSet<string> _underWay = [];
@@ -150,7 +193,8 @@ public sealed class EventualCrashTests
                     Take(rig, step);
                 Finished = !disk.Crashed;
             }
-            catch (Exception exception) when (exception is SimulatedCrashException or WalBrokenException or WalIOException or StoppedException)
+            catch (Exception exception)
+                when (exception is SimulatedCrashException or WalBrokenException or WalIOException or StoppedException)
             {
                 // the point of it
             }
@@ -174,7 +218,11 @@ public sealed class EventualCrashTests
             }
 
             var standing = rig.Replica.Standing;
-            Assert.True(standing.Epoch >= _standing.Epoch && standing.Floor >= _standing.Floor && standing.Configuration >= _standing.Configuration);
+            Assert.True(
+                standing.Epoch >= _standing.Epoch
+                    && standing.Floor >= _standing.Floor
+                    && standing.Configuration >= _standing.Configuration
+            );
             _standing = standing;
             _underWay = [];
 
@@ -189,9 +237,20 @@ public sealed class EventualCrashTests
             {
                 case Step.Put put:
                     _underWay = [put.Key];
-                    Accept(put.Key, rig.Write(ReplicaRig.Put(
-                        put.Key, $"{_minted.Count} {new string('x', put.Bytes)}",
-                        put.Seen ? CausalContext.Of(_acknowledged[put.Key], System.Text.Encoding.UTF8.GetBytes(put.Key)).Encode() : default)));
+                    Accept(
+                        put.Key,
+                        rig.Write(
+                            ReplicaRig.Put(
+                                put.Key,
+                                $"{_minted.Count} {new string('x', put.Bytes)}",
+                                put.Seen
+                                    ? CausalContext
+                                        .Of(_acknowledged[put.Key], System.Text.Encoding.UTF8.GetBytes(put.Key))
+                                        .Encode()
+                                    : default
+                            )
+                        )
+                    );
                     break;
                 case Step.Delete delete:
                     _underWay = [delete.Key];
@@ -199,9 +258,20 @@ public sealed class EventualCrashTests
                     break;
                 case Step.Merge merge:
                     _underWay = [merge.Key];
-                    var sibling = new Sibling(new Dot(new Guid(9, 0, 0, new byte[8]), merge.Counter), new Timestamp(merge.Counter), IsTombstone: false, Timestamp.Zero, "\0m"u8.ToArray());
+                    var sibling = new Sibling(
+                        new Dot(new Guid(9, 0, 0, new byte[8]), merge.Counter),
+                        new Timestamp(merge.Counter),
+                        IsTombstone: false,
+                        Timestamp.Zero,
+                        "\0m"u8.ToArray()
+                    );
                     var state = DottedSet.Empty.Write(VersionVector.Empty, sibling);
-                    var request = new MergeRequest(ReplicaRig.Id, 1, _standing.Epoch, [new(Encoding.UTF8.GetBytes(merge.Key), DottedSetCodec.Encode(state))]);
+                    var request = new MergeRequest(
+                        ReplicaRig.Id,
+                        1,
+                        _standing.Epoch,
+                        [new(Encoding.UTF8.GetBytes(merge.Key), DottedSetCodec.Encode(state))]
+                    );
                     ThrowIf(rig.Run(rig.Replica.MergeAsync(request)).Outcome != EventualOutcome.Done);
                     _acknowledged[merge.Key] = _acknowledged[merge.Key].Merge(state);
                     break;

@@ -25,7 +25,10 @@ public sealed class EventualReplicaTests
             syncs += operation.Kind == DiskOperationKind.SyncFile ? 1 : 0;
             return DiskFault.None;
         };
-        var writes = Enumerable.Range(0, 10).Select(index => rig.Replica.WriteAsync(ReplicaRig.Put("k" + index, "v"), 1)).ToList();
+        var writes = Enumerable
+            .Range(0, 10)
+            .Select(index => rig.Replica.WriteAsync(ReplicaRig.Put("k" + index, "v"), 1))
+            .ToList();
         Assert.All(writes, write => Assert.False(write.IsCompleted));
         Assert.True(rig.Read("k0").IsEmpty, "nothing is visible before it is durable");
 
@@ -62,7 +65,16 @@ public sealed class EventualReplicaTests
 
         Assert.Equal(rig.Read("k"), again.Read("k"));
         Assert.Equal(rig.Read("later"), again.Read("later"));
-        Assert.Equal(rig.Replica.GetFigures() with { LastLsn = default }, again.Replica.GetFigures() with { LastLsn = default });
+        Assert.Equal(
+            rig.Replica.GetFigures() with
+            {
+                LastLsn = default,
+            },
+            again.Replica.GetFigures() with
+            {
+                LastLsn = default,
+            }
+        );
         Assert.True(again.Replica.Standing.NeedsRepair);
         var (_, conflict) = Assert.Single(again.Replica.GetConflicts(Lsn.Zero, 10));
         Assert.Equal(ReplicaRig.Id, Assert.Single(conflict.Losers).Dot.Actor);
@@ -88,12 +100,16 @@ public sealed class EventualReplicaTests
     {
         var rig = ReplicaRig.New();
         rig.Write(ReplicaRig.Put("k", "a"));
-        rig.Disk.Faults = operation => operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
+        rig.Disk.Faults = operation =>
+            operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
         Assert.Equal(Outcome.Unknown, rig.Write(ReplicaRig.Put("k", "b")).Failure!.Outcome);
 
         rig.Disk.Faults = _ => DiskFault.None;
         Assert.Equal(Outcome.NotApplied, rig.Write(ReplicaRig.Put("k", "c")).Failure!.Outcome);
-        Assert.Equal(EventualOutcome.Unable, rig.Replica.Read(new StateRequest(ReplicaRig.Id, 1, "k"u8.ToArray())).Outcome);
+        Assert.Equal(
+            EventualOutcome.Unable,
+            rig.Replica.Read(new StateRequest(ReplicaRig.Id, 1, "k"u8.ToArray())).Outcome
+        );
         Assert.NotNull(rig.Replica.BrokenReason);
     }
 
@@ -101,8 +117,14 @@ public sealed class EventualReplicaTests
     public void At_the_bound_of_the_queue_a_write_is_refused_and_those_accepted_are_done()
     {
         var rig = ReplicaRig.New();
-        var writes = Enumerable.Range(0, 65).Select(index => rig.Replica.WriteAsync(ReplicaRig.Put("k" + index, "v"), 1)).ToList();
-        Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (writes[^1].Answered().Failure!.Code, writes[^1].Answered().Failure!.Outcome));
+        var writes = Enumerable
+            .Range(0, 65)
+            .Select(index => rig.Replica.WriteAsync(ReplicaRig.Put("k" + index, "v"), 1))
+            .ToList();
+        Assert.Equal(
+            (ErrorCode.Overloaded, Outcome.NotApplied),
+            (writes[^1].Answered().Failure!.Code, writes[^1].Answered().Failure!.Outcome)
+        );
         rig.Flush();
         Assert.All(writes[..^1], write => Assert.Null(write.Answered().Failure));
     }
@@ -114,20 +136,34 @@ public sealed class EventualReplicaTests
         Assert.True(rig.Run(rig.Replica.AdoptAsync(5)));
         var state = StateOf(Other, 1, new(9), "v");
 
-        Assert.Equal(EventualOutcome.UnknownReplica, rig.Run(rig.Replica.MergeAsync(new(Other, 5, 0, [new("k"u8.ToArray(), state)]))).Outcome);
-        Assert.Equal(EventualOutcome.OldConfiguration, rig.Run(rig.Replica.MergeAsync(new(ReplicaRig.Id, 4, 0, [new("k"u8.ToArray(), state)]))).Outcome);
+        Assert.Equal(
+            EventualOutcome.UnknownReplica,
+            rig.Run(rig.Replica.MergeAsync(new(Other, 5, 0, [new("k"u8.ToArray(), state)]))).Outcome
+        );
+        Assert.Equal(
+            EventualOutcome.OldConfiguration,
+            rig.Run(rig.Replica.MergeAsync(new(ReplicaRig.Id, 4, 0, [new("k"u8.ToArray(), state)]))).Outcome
+        );
         Assert.Equal(ErrorCode.RangeMoved, rig.Run(rig.Replica.WriteAsync(ReplicaRig.Put("k", "v"), 4)).Failure!.Code);
         Assert.Equal(0, rig.Replica.GetFigures().Keys);
 
         var again = rig.Restart(rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
-        Assert.Equal(EventualOutcome.OldConfiguration, again.Replica.Read(new StateRequest(ReplicaRig.Id, 4, "k"u8.ToArray())).Outcome);
+        Assert.Equal(
+            EventualOutcome.OldConfiguration,
+            again.Replica.Read(new StateRequest(ReplicaRig.Id, 4, "k"u8.ToArray())).Outcome
+        );
     }
 
     [Fact]
     public void A_replica_that_joins_takes_nothing_until_it_knows_the_epoch()
     {
         var rig = new ReplicaRig(new FaultyFileSystem(), ConflictPolicy.Siblings, ReplicaStanding.Later);
-        var request = new MergeRequest(ReplicaRig.Id, 1, Epoch: 3, [new("k"u8.ToArray(), StateOf(Other, 1, new(9), "v"))]);
+        var request = new MergeRequest(
+            ReplicaRig.Id,
+            1,
+            Epoch: 3,
+            [new("k"u8.ToArray(), StateOf(Other, 1, new(9), "v"))]
+        );
         Assert.Equal(EventualOutcome.Joining, rig.Run(rig.Replica.MergeAsync(request)).Outcome);
         Assert.Equal(ErrorCode.Unavailable, rig.Write(ReplicaRig.Put("k", "v")).Failure!.Code);
 
@@ -195,7 +231,9 @@ public sealed class EventualReplicaTests
         Assert.False(again.Read("k").IsEmpty);
     }
 
-    /// <summary>Otherwise a client that read before the deletion could supersede, unseen, what is written after it.</summary>
+    /// <summary>
+    /// Otherwise a client that read before the deletion could supersede, unseen, what is written after it.
+    /// </summary>
     [Fact]
     public void Dots_go_on_where_they_were_when_a_key_was_forgotten()
     {
@@ -210,7 +248,10 @@ public sealed class EventualReplicaTests
         rig.Write(ReplicaRig.Put("k", "new"));
         rig.Write(ReplicaRig.Put("k", "other", stale.Encode()));
 
-        Assert.Equal(["new", "other"], rig.Read("k").Siblings.Select(sibling => Encoding.UTF8.GetString(sibling.Stored.Span[1..])));
+        Assert.Equal(
+            ["new", "other"],
+            rig.Read("k").Siblings.Select(sibling => Encoding.UTF8.GetString(sibling.Stored.Span[1..]))
+        );
     }
 
     [Fact]
@@ -226,14 +267,27 @@ public sealed class EventualReplicaTests
         rig.Step(RoundStep.Begin, round);
         rig.Step(RoundStep.Enter, round, epoch: 1);
         Assert.Equal(0, rig.Step(RoundStep.Collect, round, epoch: 1, notAfter: written.Timestamp).Forgotten);
-        Assert.Equal(1, rig.Step(RoundStep.Collect, round, epoch: 1, notAfter: written.Timestamp.Add(TimeSpan.FromSeconds(11))).Forgotten);
+        Assert.Equal(
+            1,
+            rig.Step(
+                RoundStep.Collect,
+                round,
+                epoch: 1,
+                notAfter: written.Timestamp.Add(TimeSpan.FromSeconds(11))
+            ).Forgotten
+        );
     }
 
     [Fact]
     public void A_damaged_state_is_refused_and_the_replica_goes_on()
     {
         var rig = ReplicaRig.New();
-        Assert.Equal(EventualOutcome.Unable, rig.Run(rig.Replica.MergeAsync(new(ReplicaRig.Id, 1, 0, [new("k"u8.ToArray(), new byte[] { 1, 2, 3 })]))).Outcome);
+        Assert.Equal(
+            EventualOutcome.Unable,
+            rig.Run(
+                rig.Replica.MergeAsync(new(ReplicaRig.Id, 1, 0, [new("k"u8.ToArray(), new byte[] { 1, 2, 3 })]))
+            ).Outcome
+        );
         Assert.Null(rig.Write(ReplicaRig.Put("k", "v")).Failure);
     }
 
@@ -244,7 +298,13 @@ public sealed class EventualReplicaTests
         for (var round = 0; round < 12; round++)
         {
             for (var key = 0; key < 40; key++)
-                rig.Write(ReplicaRig.Put("k" + key, new string('x', 100), CausalContext.Of(rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key)).Encode()));
+                rig.Write(
+                    ReplicaRig.Put(
+                        "k" + key,
+                        new string('x', 100),
+                        CausalContext.Of(rig.Read("k" + key), Encoding.UTF8.GetBytes("k" + key)).Encode()
+                    )
+                );
             Assert.NotNull(rig.Checkpoint());
         }
 
@@ -258,16 +318,34 @@ public sealed class EventualReplicaTests
     {
         var rig = ReplicaRig.New();
         rig.Replica.Dispose();
-        Assert.Throws<WalCorruptionException>(() => EventualReplica.Open(
-            rig.Replica.Options with { Incarnation = Other }, rig.Disk, new Engine.Time.HybridLogicalClock(rig.Time, TimeSpan.Zero), _ => { }));
+        Assert.Throws<WalCorruptionException>(() =>
+            EventualReplica.Open(
+                rig.Replica.Options with
+                {
+                    Incarnation = Other,
+                },
+                rig.Disk,
+                new Engine.Time.HybridLogicalClock(rig.Time, TimeSpan.Zero),
+                _ => { }
+            )
+        );
     }
 
     private static void Merge(ReplicaRig rig, string key, byte[] state) =>
-        Assert.Equal(EventualOutcome.Done, rig.Run(rig.Replica.MergeAsync(new(ReplicaRig.Id, 1, 0, [new(Encoding.UTF8.GetBytes(key), state)]))).Outcome);
+        Assert.Equal(
+            EventualOutcome.Done,
+            rig.Run(rig.Replica.MergeAsync(new(ReplicaRig.Id, 1, 0, [new(Encoding.UTF8.GetBytes(key), state)]))).Outcome
+        );
 
     private static byte[] StateOf(Guid actor, ulong counter, Timestamp timestamp, string value)
     {
-        var sibling = new Sibling(new Dot(actor, counter), timestamp, IsTombstone: false, Timestamp.Zero, Encoding.UTF8.GetBytes("\0" + value));
+        var sibling = new Sibling(
+            new Dot(actor, counter),
+            timestamp,
+            IsTombstone: false,
+            Timestamp.Zero,
+            Encoding.UTF8.GetBytes("\0" + value)
+        );
         return DottedSetCodec.Encode(DottedSet.Empty.Write(VersionVector.Empty, sibling));
     }
 }

@@ -11,7 +11,8 @@ public sealed class EventualStatesTests
     private static readonly EventualStates States = new();
 
     [Fact]
-    public void A_key_that_nobody_wrote_is_nothing() => Assert.Equal(EventualContent.Nothing, States.Read(ConflictPolicy.Siblings, default, Timestamp.Max));
+    public void A_key_that_nobody_wrote_is_nothing() =>
+        Assert.Equal(EventualContent.Nothing, States.Read(ConflictPolicy.Siblings, default, Timestamp.Max));
 
     [Fact]
     public void Every_value_that_stands_is_seen_with_its_media_type()
@@ -24,7 +25,10 @@ public sealed class EventualStatesTests
 
         Assert.True(content.Exists);
         Assert.Equal(second.Timestamp, content.Version);
-        Assert.Equal([(first.Dot, "text/plain", "a"), (second.Dot, "", "b")], content.Values.Select(value => (value.Dot, value.ContentType, Encoding.UTF8.GetString(value.Value.Span))));
+        Assert.Equal(
+            [(first.Dot, "text/plain", "a"), (second.Dot, "", "b")],
+            content.Values.Select(value => (value.Dot, value.ContentType, Encoding.UTF8.GetString(value.Value.Span)))
+        );
     }
 
     [Fact]
@@ -33,7 +37,11 @@ public sealed class EventualStatesTests
         var rig = ReplicaRig.New();
         var written = rig.Write(ReplicaRig.Put("k", "a") with { TimeToLive = TimeSpan.FromSeconds(1) });
 
-        var content = States.Read(ConflictPolicy.Siblings, written.State, written.Timestamp.Add(TimeSpan.FromSeconds(1)));
+        var content = States.Read(
+            ConflictPolicy.Siblings,
+            written.State,
+            written.Timestamp.Add(TimeSpan.FromSeconds(1))
+        );
 
         Assert.False(content.Exists);
         Assert.Empty(content.Values);
@@ -62,17 +70,24 @@ public sealed class EventualStatesTests
     public void Fields_are_what_was_set(ConflictPolicy policy, CrdtAction action, string name, string value)
     {
         var rig = ReplicaRig.New(policy);
-        var written = rig.Write(Operate(new CrdtOperation(action, 0, [new(Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(value))])));
+        var written = rig.Write(
+            Operate(new CrdtOperation(action, 0, [new(Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(value))]))
+        );
 
         var field = Assert.Single(States.Read(policy, written.State, written.Timestamp).Fields);
 
-        Assert.Equal((name, value), (Encoding.UTF8.GetString(field.Name.Span), Encoding.UTF8.GetString(field.Value.Span)));
+        Assert.Equal(
+            (name, value),
+            (Encoding.UTF8.GetString(field.Name.Span), Encoding.UTF8.GetString(field.Value.Span))
+        );
     }
 
     [Fact]
     public void A_context_as_a_read_gave_it_has_no_problem_and_a_damaged_one_has()
     {
-        var context = CausalContext.Of(DottedSetCodec.Decode(ReplicaRig.New().Write(ReplicaRig.Put("k", "a")).State), "k"u8).Encode();
+        var context = CausalContext
+            .Of(DottedSetCodec.Decode(ReplicaRig.New().Write(ReplicaRig.Put("k", "a")).State), "k"u8)
+            .Encode();
 
         Assert.Null(States.ProblemOf(context, "k"u8.ToArray()));
         Assert.Null(States.ProblemOf(default, "k"u8.ToArray()));
@@ -81,5 +96,11 @@ public sealed class EventualStatesTests
         Assert.NotNull(States.ProblemOf(context, "k"u8.ToArray()));
     }
 
-    private static EventualWrite Operate(CrdtOperation operation) => new() { Key = Encoding.UTF8.GetBytes("k"), Kind = EventualWriteKind.Operate, Operation = operation };
+    private static EventualWrite Operate(CrdtOperation operation) =>
+        new()
+        {
+            Key = Encoding.UTF8.GetBytes("k"),
+            Kind = EventualWriteKind.Operate,
+            Operation = operation,
+        };
 }

@@ -48,7 +48,9 @@ public sealed class HintStoreTests
         {
             for (var hint = 0; hint < 20; hint++)
                 Keep(store, HintOf($"{round}.{hint}", 100));
-            Assert.True(Run(store.ReleaseAsync([.. store.Peek(Target.Id, int.MaxValue).Skip(1).Select(hint => hint.Lsn)])));
+            Assert.True(
+                Run(store.ReleaseAsync([.. store.Peek(Target.Id, int.MaxValue).Skip(1).Select(hint => hint.Lsn)]))
+            );
             store.Checkpoint(TestContext.Current.CancellationToken);
         }
 
@@ -115,7 +117,10 @@ public sealed class HintStoreTests
         var again = Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
         Assert.Equal(HintOutcome.OldEpoch, Run(again.StoreAsync(HintOf("b", 10) with { Epoch = 3 })).Outcome);
         Assert.Equal(HintOutcome.Stored, Run(again.StoreAsync(HintOf("b", 10) with { Epoch = 4 })).Outcome);
-        Assert.Equal(HintOutcome.Stored, Run(again.StoreAsync(HintOf("b", 10) with { Epoch = 0, Partition = new(8) })).Outcome);
+        Assert.Equal(
+            HintOutcome.Stored,
+            Run(again.StoreAsync(HintOf("b", 10) with { Epoch = 0, Partition = new(8) })).Outcome
+        );
     }
 
     [Fact]
@@ -126,7 +131,14 @@ public sealed class HintStoreTests
         {
             var disk = new FaultyFileSystem { Faults = o => o.Index == operation ? DiskFault.Crash : DiskFault.None };
             Workload(disk, out var state);
-            foreach (var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(operation) })
+            foreach (
+                var outcome in new[]
+                {
+                    CrashOutcome.LoseUnsynced,
+                    CrashOutcome.KeepUnsynced,
+                    CrashOutcome.Random(operation),
+                }
+            )
             {
                 var found = KeysOf(Open(disk.AfterPowerLoss(outcome)).Peek(Target.Id, int.MaxValue)).ToHashSet();
                 Assert.Subset(found, state.Kept);
@@ -179,23 +191,42 @@ public sealed class HintStoreTests
 
     private static FaultyFileSystem NewDisk() => new();
 
-    private static Hint HintOf(string key, int bytes, ReplicaDescriptor? target = null) => new(Partition, target ?? Target, Encoding.UTF8.GetBytes(key), new byte[bytes], Epoch: 0);
+    private static Hint HintOf(string key, int bytes, ReplicaDescriptor? target = null) =>
+        new(Partition, target ?? Target, Encoding.UTF8.GetBytes(key), new byte[bytes], Epoch: 0);
 
-    private static IEnumerable<string> KeysOf(IEnumerable<StoredHint> hints) => hints.Select(hint => Encoding.UTF8.GetString(hint.Hint.Key.Span));
+    private static IEnumerable<string> KeysOf(IEnumerable<StoredHint> hints) =>
+        hints.Select(hint => Encoding.UTF8.GetString(hint.Hint.Key.Span));
 
     private HintStore Open(FaultyFileSystem disk)
     {
         _flushes.Clear();
-        var options = new HintStoreOptions("/hints", new Guid(9, 0, 0, new byte[8]), ReplicaRig.Small, GroupCommitOptions.Default) { MaxTargetBytes = MaxTargetBytes, MaxBytes = 2 * MaxTargetBytes };
-        return HintStore.Open(options, disk, new HybridLogicalClock(_time, HybridLogicalClock.DefaultMaxOffset), _flushes.Enqueue);
+        var options = new HintStoreOptions(
+            "/hints",
+            new Guid(9, 0, 0, new byte[8]),
+            ReplicaRig.Small,
+            GroupCommitOptions.Default
+        )
+        {
+            MaxTargetBytes = MaxTargetBytes,
+            MaxBytes = 2 * MaxTargetBytes,
+        };
+        return HintStore.Open(
+            options,
+            disk,
+            new HybridLogicalClock(_time, HybridLogicalClock.DefaultMaxOffset),
+            _flushes.Enqueue
+        );
     }
 
-    private void Keep(HintStore store, Hint hint) => Assert.Equal(HintOutcome.Stored, Run(store.StoreAsync(hint)).Outcome);
+    private void Keep(HintStore store, Hint hint) =>
+        Assert.Equal(HintOutcome.Stored, Run(store.StoreAsync(hint)).Outcome);
 
     private T Run<T>(Task<T> task)
     {
         Flush();
-        return task.IsCompleted ? task.GetAwaiter().GetResult() : throw new InvalidOperationException("it does not complete");
+        return task.IsCompleted
+            ? task.GetAwaiter().GetResult()
+            : throw new InvalidOperationException("it does not complete");
     }
 
     private void Flush()

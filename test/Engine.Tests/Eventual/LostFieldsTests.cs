@@ -5,7 +5,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 
-/// <summary>Writes of registers and of fields of maps that lost to a later one are listed from the moment in which the two meet, whether or not anybody writes the field again.</summary>
+/// <summary>
+/// Writes of registers and of fields of maps that lost to a later one are listed from the moment in which the two meet,
+/// whether or not anybody writes the field again.
+/// </summary>
 public sealed class LostFieldsTests
 {
     private static readonly string[] Nodes = ["node1", "node2", "node3"];
@@ -35,20 +38,31 @@ public sealed class LostFieldsTests
         var trio = Apart(
             ConflictPolicy.LastWriterWinsMap,
             Set(("name"u8.ToArray(), "old"), ("age"u8.ToArray(), "1"), ("left"u8.ToArray(), "alone")),
-            Set(("name"u8.ToArray(), "new"), ("age"u8.ToArray(), "2"), ("right"u8.ToArray(), "alone")));
+            Set(("name"u8.ToArray(), "new"), ("age"u8.ToArray(), "2"), ("right"u8.ToArray(), "alone"))
+        );
 
         trio.Read("node3", "k", EventualLevel.All);
 
         foreach (var node in Nodes)
-            Assert.Equal(["age=1", "name=old"],
-                Assert.Single(Conflicts(trio, node)).Losers.Select(
-                    loser => $"{Encoding.UTF8.GetString(loser.Field.Span)}={Encoding.UTF8.GetString(loser.Value.Span)}"));
+            Assert.Equal(
+                ["age=1", "name=old"],
+                Assert
+                    .Single(Conflicts(trio, node))
+                    .Losers.Select(loser =>
+                        $"{Encoding.UTF8.GetString(loser.Field.Span)}={Encoding.UTF8.GetString(loser.Value.Span)}"
+                    )
+            );
     }
 
     [Fact]
     public void Elements_that_both_sides_added_are_no_conflict()
     {
-        var add = new EventualWrite { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = new(CrdtAction.Add, 0, [new("x"u8.ToArray(), default)]) };
+        var add = new EventualWrite
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = new(CrdtAction.Add, 0, [new("x"u8.ToArray(), default)]),
+        };
         var trio = Apart(ConflictPolicy.ObservedRemoveSet, add, add);
 
         trio.Read("node3", "k", EventualLevel.All);
@@ -57,7 +71,10 @@ public sealed class LostFieldsTests
             Assert.Empty(Conflicts(trio, node));
     }
 
-    /// <summary>One side of a cut carries out the first operation, the other side the second a second later; then they can reach each other again.</summary>
+    /// <summary>
+    /// One side of a cut carries out the first operation, the other side the second a second later; then they can reach
+    /// each other again.
+    /// </summary>
     private static EventualTrio Apart(ConflictPolicy policy, EventualWrite first, EventualWrite second)
     {
         var trio = new EventualTrio(policy);
@@ -69,12 +86,18 @@ public sealed class LostFieldsTests
         return trio;
     }
 
-    private static EventualWrite Set(params (byte[] Name, string Value)[] fields) => new()
-    {
-        Key = "k"u8.ToArray(),
-        Kind = EventualWriteKind.Operate,
-        Operation = new(CrdtAction.Set, 0, [.. fields.Select(field => new CrdtField(field.Name, Encoding.UTF8.GetBytes(field.Value)))]),
-    };
+    private static EventualWrite Set(params (byte[] Name, string Value)[] fields) =>
+        new()
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = new(
+                CrdtAction.Set,
+                0,
+                [.. fields.Select(field => new CrdtField(field.Name, Encoding.UTF8.GetBytes(field.Value)))]
+            ),
+        };
 
-    private static List<ConflictRecord> Conflicts(EventualTrio trio, string node) => [.. trio.Replica(node).GetConflicts(Lsn.Zero, 10).Select(conflict => conflict.Record)];
+    private static List<ConflictRecord> Conflicts(EventualTrio trio, string node) =>
+        [.. trio.Replica(node).GetConflicts(Lsn.Zero, 10).Select(conflict => conflict.Record)];
 }

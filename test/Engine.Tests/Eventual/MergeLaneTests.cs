@@ -39,7 +39,12 @@ public sealed class MergeLaneTests
     {
         var lane = NewLane();
         foreach (var key in (string[])["a", "b"])
-            _ = lane.SendAsync(Of(key) with { Requests = [new(new(key, 1, default), default, default, Existed: false, default)] });
+            _ = lane.SendAsync(
+                Of(key) with
+                {
+                    Requests = [new(new(key, 1, default), default, default, Existed: false, default)],
+                }
+            );
         Run();
         Assert.Equal(["a", "b"], Assert.Single(_sent).Request.Requests.Select(request => request.Stamp.Key));
     }
@@ -57,7 +62,14 @@ public sealed class MergeLaneTests
             _sent[number].Answer.SetResult(Done);
         }
 
-        Assert.Equal([["a"], ["b"], ["c"]], _sent.Select(sent => Keys(sent.Request)));
+        Assert.Equal(
+            [
+                ["a"],
+                ["b"],
+                ["c"],
+            ],
+            _sent.Select(sent => Keys(sent.Request))
+        );
     }
 
     [Fact]
@@ -116,16 +128,18 @@ public sealed class MergeLaneTests
         Assert.Equal(["d"], Keys(_sent[2].Request));
     }
 
-    private MergeLane NewLane(int batch = 1000, MergeRoom? room = null) => new(
-        request =>
-        {
-            var answer = new TaskCompletionSource<MergeAnswer?>();
-            _sent.Add((request, answer));
-            return answer.Task;
-        },
-        _scheduled.Enqueue,
-        room ?? new MergeRoom(10_000),
-        batch);
+    private MergeLane NewLane(int batch = 1000, MergeRoom? room = null) =>
+        new(
+            request =>
+            {
+                var answer = new TaskCompletionSource<MergeAnswer?>();
+                _sent.Add((request, answer));
+                return answer.Task;
+            },
+            _scheduled.Enqueue,
+            room ?? new MergeRoom(10_000),
+            batch
+        );
 
     private void Run()
     {
@@ -136,5 +150,6 @@ public sealed class MergeLaneTests
     private static MergeRequest Of(string key, long epoch = 1, int bytes = 1) =>
         new(Replica, 1, epoch, [new KeyState(System.Text.Encoding.UTF8.GetBytes(key), new byte[bytes])]);
 
-    private static string[] Keys(MergeRequest request) => [.. request.Items.Select(item => System.Text.Encoding.UTF8.GetString(item.Key.Span))];
+    private static string[] Keys(MergeRequest request) =>
+        [.. request.Items.Select(item => System.Text.Encoding.UTF8.GetString(item.Key.Span))];
 }

@@ -8,7 +8,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 
-/// <summary>A removal from a set or map takes away what its writer has seen: all of that, whoever coordinates it, and nothing else.</summary>
+/// <summary>
+/// A removal from a set or map takes away what its writer has seen: all of that, whoever coordinates it, and nothing
+/// else.
+/// </summary>
 public sealed class RemovalTests
 {
     [Fact]
@@ -117,7 +120,11 @@ public sealed class RemovalTests
         var trio = new EventualTrio(ConflictPolicy.ObservedRemoveSet);
         var seen = AddedOnlyAt("node1", trio, "x");
         trio.Heal();
-        var filling = trio.Replica("node3").WriteAsync(ReplicaRig.Put("other", new string('x', GroupCommitOptions.Default.MaxPendingBytes)), configuration: 1);
+        var filling = trio.Replica("node3")
+            .WriteAsync(
+                ReplicaRig.Put("other", new string('x', GroupCommitOptions.Default.MaxPendingBytes)),
+                configuration: 1
+            );
 
         var refused = trio.Write("node3", Remove(seen, "x"), EventualLevel.Quorum).Failure;
 
@@ -147,10 +154,31 @@ public sealed class RemovalTests
     public void A_repetition_under_the_other_form_of_its_key_is_one()
     {
         var trio = new EventualTrio(ConflictPolicy.ObservedRemoveSet);
-        Assert.Null(trio.Write("node2", Add("x"), EventualLevel.All, stamp: new IdempotencyStamp("\"once\"", 1, default)).Failure);
+        Assert.Null(
+            trio.Write(
+                "node2",
+                Add("x"),
+                EventualLevel.All,
+                stamp: new IdempotencyStamp("\"once\"", 1, default)
+            ).Failure
+        );
 
-        Assert.True(trio.Write("node2", Add("x"), EventualLevel.All, stamp: new IdempotencyStamp("once", 1, default) { OtherKey = "\"once\"" }).IsRepeated);
-        Assert.False(trio.Write("node2", Add("x"), EventualLevel.All, stamp: new IdempotencyStamp("twice", 1, default) { OtherKey = "\"twice\"" }).IsRepeated);
+        Assert.True(
+            trio.Write(
+                "node2",
+                Add("x"),
+                EventualLevel.All,
+                stamp: new IdempotencyStamp("once", 1, default) { OtherKey = "\"once\"" }
+            ).IsRepeated
+        );
+        Assert.False(
+            trio.Write(
+                "node2",
+                Add("x"),
+                EventualLevel.All,
+                stamp: new IdempotencyStamp("twice", 1, default) { OtherKey = "\"twice\"" }
+            ).IsRepeated
+        );
     }
 
     /// <summary>What nobody has any more is gone already.</summary>
@@ -181,7 +209,12 @@ public sealed class RemovalTests
     }
 
     /// <summary>Has seen what was lost with a disk.</summary>
-    private static ReadOnlyMemory<byte> Lost { get; } = new CausalContext(VersionVector.Of(new Dot(new Guid(99, 0, 0, new byte[8]), 7)), default, CausalContext.HashOf("k"u8)).Encode();
+    private static ReadOnlyMemory<byte> Lost { get; } =
+        new CausalContext(
+            VersionVector.Of(new Dot(new Guid(99, 0, 0, new byte[8]), 7)),
+            default,
+            CausalContext.HashOf("k"u8)
+        ).Encode();
 
     private static ReadOnlyMemory<byte> AddedOnlyAt(string node, EventualTrio trio, string element)
     {
@@ -192,11 +225,22 @@ public sealed class RemovalTests
 
     private static EventualWrite Add(string element) => Operate(CrdtAction.Add, element);
 
-    private static EventualWrite Remove(ReadOnlyMemory<byte> context, string element) => Operate(CrdtAction.Remove, element) with { Context = context };
+    private static EventualWrite Remove(ReadOnlyMemory<byte> context, string element) =>
+        Operate(CrdtAction.Remove, element) with
+        {
+            Context = context,
+        };
 
     private static EventualWrite Operate(CrdtAction action, string element) =>
-        new() { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = new(action, 0, [new(Encoding.UTF8.GetBytes(element), default)]) };
+        new()
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = new(action, 0, [new(Encoding.UTF8.GetBytes(element), default)]),
+        };
 
     private static IEnumerable<string> Elements(EventualTrio trio, string node) =>
-        CrdtReading.Map(DottedSetCodec.Decode(trio.Read(node, "k", EventualLevel.All).State)).Names.Select(name => Encoding.UTF8.GetString(name.Span));
+        CrdtReading
+            .Map(DottedSetCodec.Decode(trio.Read(node, "k", EventualLevel.All).State))
+            .Names.Select(name => Encoding.UTF8.GetString(name.Span));
 }

@@ -41,13 +41,25 @@ public sealed class RepairTests
         Assert.InRange(report.TreeBytes, 1, 4000);
         Assert.InRange(report.StateBytes, 1, 2000);
         Assert.Equal(trio.Replica("node1").GetFigures().Root, trio.Replica("node2").GetFigures().Root);
-        Assert.Equal(["here", "there"], EventualTrio.Values(trio.StateAt("node2", "k7")).Where(value => value.Length < 100).Order());
+        Assert.Equal(
+            ["here", "there"],
+            EventualTrio.Values(trio.StateAt("node2", "k7")).Where(value => value.Length < 100).Order()
+        );
     }
 
     [Fact]
     public void An_exchange_in_small_pages_comes_to_the_same()
     {
-        var trio = new EventualTrio { Options = EventualOptions.Default with { BytesPerSecond = int.MaxValue, MaxBatchBytes = 1, MaxLeafBytes = 1, MaxTreeNodes = 1 } };
+        var trio = new EventualTrio
+        {
+            Options = EventualOptions.Default with
+            {
+                BytesPerSecond = int.MaxValue,
+                MaxBatchBytes = 1,
+                MaxLeafBytes = 1,
+                MaxTreeNodes = 1,
+            },
+        };
         trio.Isolate("node1");
         for (var key = 0; key < 60; key++)
         {
@@ -93,11 +105,19 @@ public sealed class RepairTests
         Replace(trio, "node3");
         trio.Isolate("node2");
 
-        Assert.False(trio.Run(trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)).IsComplete);
+        Assert.False(
+            trio.Run(
+                trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
+            ).IsComplete
+        );
         Assert.True(trio.Replica("node3").Standing is { IsJoined: true, NeedsRepair: true });
         Assert.Equal(20, trio.Replica("node3").GetFigures().Keys);
         trio.Heal();
-        Assert.True(trio.Run(trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)).IsComplete);
+        Assert.True(
+            trio.Run(
+                trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
+            ).IsComplete
+        );
         Assert.False(trio.Replica("node3").Standing.NeedsRepair);
     }
 
@@ -115,7 +135,11 @@ public sealed class RepairTests
         trio.TellLost("node4");
         Assert.Empty(trio.Hints["node4"].Lost);
         Assert.True(trio.Replica("node3").Standing.NeedsRepair);
-        Assert.True(trio.Run(trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)).IsComplete);
+        Assert.True(
+            trio.Run(
+                trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
+            ).IsComplete
+        );
         Assert.False(trio.Replica("node3").Standing.NeedsRepair);
     }
 
@@ -184,13 +208,19 @@ public sealed class RepairTests
         Assert.Equal(3, trio.Round("node1", "node4", "node5"));
     }
 
-    /// <summary>Where hints count they are copies: the loss of the coordinator's disk must not be the loss of the write. A hint that was acknowledged and not kept is noticed.</summary>
+    /// <summary>
+    /// Where hints count they are copies: the loss of the coordinator's disk must not be the loss of the write. A hint
+    /// that was acknowledged and not kept is noticed.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_write_that_was_acknowledged_with_a_hint_survives_its_coordinators_disk(bool dropped)
     {
-        using var made = DeliberateErrors.Make(typeof(EventualFaults), dropped ? nameof(EventualFaults.DropHint) : null);
+        using var made = DeliberateErrors.Make(
+            typeof(EventualFaults),
+            dropped ? nameof(EventualFaults.DropHint) : null
+        );
         var trio = new EventualTrio();
         trio.Isolate("node2");
         trio.Isolate("node3");
@@ -203,7 +233,11 @@ public sealed class RepairTests
                 Assert.True(trio.HandOff(node, target).IsComplete);
         }
 
-        Assert.True(trio.Run(trio.Repair("node1").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)).IsComplete);
+        Assert.True(
+            trio.Run(
+                trio.Repair("node1").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
+            ).IsComplete
+        );
         Assert.Equal(dropped ? [] : ["v"], EventualTrio.Values(trio.StateAt("node1", "k")));
     }
 
@@ -212,7 +246,12 @@ public sealed class RepairTests
     {
         var trio = new EventualTrio();
         trio.Write("node1", ReplicaRig.Put("k", "v"), EventualLevel.All);
-        var old = new MergeRequest(EventualTrio.IdOf("node2").Id, 1, Epoch: 0, [new("k"u8.ToArray(), DottedSetCodec.Encode(trio.StateAt("node1", "k")))]);
+        var old = new MergeRequest(
+            EventualTrio.IdOf("node2").Id,
+            1,
+            Epoch: 0,
+            [new("k"u8.ToArray(), DottedSetCodec.Encode(trio.StateAt("node1", "k")))]
+        );
         trio.Write("node1", ReplicaRig.Delete("k"), EventualLevel.All);
         Assert.Equal(3, trio.Round("node1"));
 
@@ -221,7 +260,10 @@ public sealed class RepairTests
         Assert.Equal(["new"], EventualTrio.Values(trio.StateAt("node2", "k")));
     }
 
-    /// <summary>A round that ended in the middle left one replica in a higher epoch, which a newcomer took for its floor: it must not refuse the others for good.</summary>
+    /// <summary>
+    /// A round that ended in the middle left one replica in a higher epoch, which a newcomer took for its floor: it
+    /// must not refuse the others for good.
+    /// </summary>
     [Fact]
     public void A_newcomer_is_not_cut_off_from_those_that_a_round_did_not_reach()
     {
@@ -233,7 +275,11 @@ public sealed class RepairTests
         Replace(trio, "node3");
         trio.Heal();
 
-        Assert.True(trio.Run(trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)).IsComplete);
+        Assert.True(
+            trio.Run(
+                trio.Repair("node3").RunAsync(trio.Configuration, TestContext.Current.CancellationToken)
+            ).IsComplete
+        );
         Assert.Equal((5, 5), (trio.Replica("node2").Standing.Epoch, trio.Replica("node3").Standing.Floor));
         Assert.Null(trio.Write("node2", ReplicaRig.Put("k", "w"), EventualLevel.All).Failure);
     }
@@ -260,7 +306,11 @@ public sealed class RepairTests
         var trio = new EventualTrio();
         trio.Write("node1", ReplicaRig.Put("k", "v"), EventualLevel.All);
         trio.Write("node1", ReplicaRig.Delete("k"), EventualLevel.All);
-        trio.Configuration = trio.Configuration with { Version = 2, Incoming = [EventualTrio.IdOf("node2"), EventualTrio.IdOf("node3"), EventualTrio.IdOf("node4")] };
+        trio.Configuration = trio.Configuration with
+        {
+            Version = 2,
+            Incoming = [EventualTrio.IdOf("node2"), EventualTrio.IdOf("node3"), EventualTrio.IdOf("node4")],
+        };
         Assert.Null(trio.Round("node1"));
     }
 
@@ -269,7 +319,9 @@ public sealed class RepairTests
     {
         var (replica, round) = (trio.Replica(node), new Guid(9, 9, 9, new byte[8]));
         var begun = trio.Run(replica.StepAsync(new(replica.Id, 1, round, RoundStep.Begin, 0, default)));
-        var entered = trio.Run(replica.StepAsync(new(replica.Id, 1, round, RoundStep.Enter, epoch, default) { Mark = begun.Mark }));
+        var entered = trio.Run(
+            replica.StepAsync(new(replica.Id, 1, round, RoundStep.Enter, epoch, default) { Mark = begun.Mark })
+        );
         Assert.Equal((EventualOutcome.Done, epoch), (entered.Outcome, entered.Epoch));
     }
 
@@ -277,7 +329,11 @@ public sealed class RepairTests
     private static void Replace(EventualTrio trio, string node)
     {
         var replacement = new ReplicaDescriptor(node, new Guid(33, 0, 0, new byte[8]));
-        trio.Configuration = trio.Configuration with { Version = 2, Members = [.. trio.Configuration.Members.Select(member => member.Node == node ? replacement : member)] };
+        trio.Configuration = trio.Configuration with
+        {
+            Version = 2,
+            Members = [.. trio.Configuration.Members.Select(member => member.Node == node ? replacement : member)],
+        };
         trio.Open(replacement, ReplicaStanding.Later);
     }
 }

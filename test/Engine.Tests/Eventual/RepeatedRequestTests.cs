@@ -9,12 +9,22 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 
-/// <summary>Writes that may be repeated are carried out once, whatever happened in between, as long as the same replica, or one in its place, coordinates them.</summary>
+/// <summary>
+/// Writes that may be repeated are carried out once, whatever happened in between, as long as the same replica, or one
+/// in its place, coordinates them.
+/// </summary>
 public sealed class RepeatedRequestTests
 {
-    private static IdempotencyStamp Stamp(string key, int hash = 1) => new(key, (UInt128)(uint)hash, Encoding.UTF8.GetBytes("answer"));
+    private static IdempotencyStamp Stamp(string key, int hash = 1) =>
+        new(key, (UInt128)(uint)hash, Encoding.UTF8.GetBytes("answer"));
 
-    private static EventualWrite Increment(long by) => new() { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = CrdtOperation.Increment(by) };
+    private static EventualWrite Increment(long by) =>
+        new()
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = CrdtOperation.Increment(by),
+        };
 
     private static long Sum(DottedSet set) => (long)CrdtReading.Counter(set).Value;
 
@@ -62,7 +72,11 @@ public sealed class RepeatedRequestTests
     public void The_same_request_twice_at_once_is_one()
     {
         var trio = new EventualTrio(ConflictPolicy.Counter);
-        var both = new[] { trio.Begin("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")), trio.Begin("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")) };
+        var both = new[]
+        {
+            trio.Begin("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")),
+            trio.Begin("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")),
+        };
         var results = trio.Run(Task.WhenAll(both));
         Assert.All(results, result => Assert.Null(result.Failure));
         Assert.Equal(results[0].Dot, results[1].Dot);
@@ -144,31 +158,45 @@ public sealed class RepeatedRequestTests
         Assert.Null(trio.Write("node1", Increment(5), EventualLevel.Quorum, stamp: Stamp("a")).Failure);
     }
 
-    /// <summary>Whatever is repeated, in whatever order, through restarts and checkpoints, the sum is that of the requests.</summary>
+    /// <summary>
+    /// Whatever is repeated, in whatever order, through restarts and checkpoints, the sum is that of the requests.
+    /// </summary>
     [Fact]
-    public void The_sum_is_that_of_the_different_requests() => Gen.Select(Gen.Int[0, 5], Gen.Int[0, 9], Gen.Bool).Array[1, 40].Sample(steps =>
-    {
-        var rig = ReplicaRig.New(ConflictPolicy.Counter);
-        foreach (var (request, action, checkpoint) in steps)
-        {
-            Assert.Null(rig.Run(rig.Replica.WriteAsync(Increment(1 << request), 1, Stamp($"r{request}"))).Failure);
-            if (action > 0)
-                continue;
-            if (checkpoint)
-                rig.Replica.Checkpoint(CancellationToken.None);
-            rig.Replica.Dispose();
-            rig = new ReplicaRig(rig.Disk, ConflictPolicy.Counter, ReplicaStanding.First);
-        }
+    public void The_sum_is_that_of_the_different_requests() =>
+        Gen.Select(Gen.Int[0, 5], Gen.Int[0, 9], Gen.Bool)
+            .Array[1, 40]
+            .Sample(steps =>
+            {
+                var rig = ReplicaRig.New(ConflictPolicy.Counter);
+                foreach (var (request, action, checkpoint) in steps)
+                {
+                    Assert.Null(
+                        rig.Run(rig.Replica.WriteAsync(Increment(1 << request), 1, Stamp($"r{request}"))).Failure
+                    );
+                    if (action > 0)
+                        continue;
+                    if (checkpoint)
+                        rig.Replica.Checkpoint(CancellationToken.None);
+                    rig.Replica.Dispose();
+                    rig = new ReplicaRig(rig.Disk, ConflictPolicy.Counter, ReplicaStanding.First);
+                }
 
-        var state = rig.Replica.Read(new StateRequest(rig.Replica.Id, 1, "k"u8.ToArray())).State;
-        Assert.Equal(steps.Select(step => step.Item1).Distinct().Sum(request => 1L << request), Sum(DottedSetCodec.Decode(state)));
-    });
+                var state = rig.Replica.Read(new StateRequest(rig.Replica.Id, 1, "k"u8.ToArray())).State;
+                Assert.Equal(
+                    steps.Select(step => step.Item1).Distinct().Sum(request => 1L << request),
+                    Sum(DottedSetCodec.Decode(state))
+                );
+            });
 
     /// <summary>node1 lost its disk; another replica is in its place, compared with all others.</summary>
     private static void Replace(EventualTrio trio)
     {
         var fresh = new ReplicaDescriptor("node1", new Guid(91, 0, 0, new byte[8]));
-        trio.Configuration = trio.Configuration with { Version = 2, Members = [fresh, .. trio.Configuration.Members[1..]] };
+        trio.Configuration = trio.Configuration with
+        {
+            Version = 2,
+            Members = [fresh, .. trio.Configuration.Members[1..]],
+        };
         trio.Open(fresh, ReplicaStanding.Later);
         Assert.True(trio.Run(trio.Repair("node1").RunAsync(trio.Configuration, CancellationToken.None)).IsComplete);
     }

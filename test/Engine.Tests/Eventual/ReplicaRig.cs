@@ -31,12 +31,20 @@ internal sealed class ReplicaRig
             new(new RangeId(7), Id, "/eventual", policy, beginning, Small, new GroupCommitOptions(1 << 20, 64)),
             disk,
             new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset),
-            _flushes.Enqueue);
+            _flushes.Enqueue
+        );
     }
 
     public static Guid Id { get; } = new(1, 0, 0, new byte[8]);
 
-    public static WalOptions Small { get; } = new() { FirstSegmentBytes = 4096, MaxSegmentBytes = 8192, MinCheckpointBytes = 4096, ReservedFreeBytes = 0 };
+    public static WalOptions Small { get; } =
+        new()
+        {
+            FirstSegmentBytes = 4096,
+            MaxSegmentBytes = 8192,
+            MinCheckpointBytes = 4096,
+            ReservedFreeBytes = 0,
+        };
 
     public FaultyFileSystem Disk { get; }
 
@@ -44,12 +52,20 @@ internal sealed class ReplicaRig
 
     public EventualReplica Replica { get; }
 
-    public static ReplicaRig New(ConflictPolicy policy = ConflictPolicy.Siblings) => new(new FaultyFileSystem(), policy, ReplicaStanding.First);
+    public static ReplicaRig New(ConflictPolicy policy = ConflictPolicy.Siblings) =>
+        new(new FaultyFileSystem(), policy, ReplicaStanding.First);
 
     public static EventualWrite Put(string key, string value, ReadOnlyMemory<byte> context = default) =>
-        new() { Key = Encoding.UTF8.GetBytes(key), Kind = EventualWriteKind.Put, Value = Encoding.UTF8.GetBytes(value), Context = context };
+        new()
+        {
+            Key = Encoding.UTF8.GetBytes(key),
+            Kind = EventualWriteKind.Put,
+            Value = Encoding.UTF8.GetBytes(value),
+            Context = context,
+        };
 
-    public static EventualWrite Delete(string key) => new() { Key = Encoding.UTF8.GetBytes(key), Kind = EventualWriteKind.Delete };
+    public static EventualWrite Delete(string key) =>
+        new() { Key = Encoding.UTF8.GetBytes(key), Kind = EventualWriteKind.Delete };
 
     public void Flush()
     {
@@ -60,7 +76,9 @@ internal sealed class ReplicaRig
     public T Run<T>(Task<T> task)
     {
         Flush();
-        return task.IsCompleted ? task.GetAwaiter().GetResult() : throw new InvalidOperationException("it does not complete");
+        return task.IsCompleted
+            ? task.GetAwaiter().GetResult()
+            : throw new InvalidOperationException("it does not complete");
     }
 
     public Lsn? Checkpoint() => Replica.Checkpoint(CancellationToken.None);
@@ -75,7 +93,9 @@ internal sealed class ReplicaRig
 
     public RoundAnswer Step(RoundStep step, Guid round, long epoch = 0, Timestamp? notAfter = null)
     {
-        var answer = Run(Replica.StepAsync(new RoundRequest(Id, 1, round, step, epoch, notAfter ?? Timestamp.Max) { Mark = _mark }));
+        var answer = Run(
+            Replica.StepAsync(new RoundRequest(Id, 1, round, step, epoch, notAfter ?? Timestamp.Max) { Mark = _mark })
+        );
         _mark = step == RoundStep.Begin ? answer.Mark : _mark;
         return answer;
     }

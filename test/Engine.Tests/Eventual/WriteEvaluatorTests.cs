@@ -28,7 +28,19 @@ public sealed class WriteEvaluatorTests
     public void A_resolution_by_a_writer_is_recorded_with_what_it_ended()
     {
         var two = Apply(Apply(DottedSet.Empty, Put("a")), Put("b"));
-        Assert.Null(WriteEvaluator.Evaluate(ConflictPolicy.Siblings, two, Put("c") with { Context = CausalContext.Of(two, "k"u8).Encode() }, Next(), Now, out var result));
+        Assert.Null(
+            WriteEvaluator.Evaluate(
+                ConflictPolicy.Siblings,
+                two,
+                Put("c") with
+                {
+                    Context = CausalContext.Of(two, "k"u8).Encode(),
+                },
+                Next(),
+                Now,
+                out var result
+            )
+        );
 
         var conflict = Assert.Single(result.Conflicts);
         Assert.Equal(ConflictResolution.Writer, conflict.Resolution);
@@ -57,8 +69,16 @@ public sealed class WriteEvaluatorTests
         for (var sibling = 0; sibling < 3; sibling++)
             set = Apply(set, Put(large));
 
-        Assert.Equal(ErrorCode.TooManySiblings, WriteEvaluator.Evaluate(ConflictPolicy.Siblings, set, Put(large), Next(), Now, out _)!.Code);
-        Assert.Equal(ErrorCode.ValueTooLarge, WriteEvaluator.Evaluate(ConflictPolicy.Siblings, DottedSet.Empty, Put(large + "xx"), Next(), Now, out _)!.Code);
+        Assert.Equal(
+            ErrorCode.TooManySiblings,
+            WriteEvaluator.Evaluate(ConflictPolicy.Siblings, set, Put(large), Next(), Now, out _)!.Code
+        );
+        Assert.Equal(
+            ErrorCode.ValueTooLarge,
+            WriteEvaluator
+                .Evaluate(ConflictPolicy.Siblings, DottedSet.Empty, Put(large + "xx"), Next(), Now, out _)!
+                .Code
+        );
     }
 
     [Fact]
@@ -71,7 +91,11 @@ public sealed class WriteEvaluatorTests
     [Fact]
     public void A_write_is_later_than_what_it_has_seen_even_when_the_clock_is_not()
     {
-        var ahead = new CausalContext(VersionVector.Of(new Dot(CausalHistory.Actor(1), 7)), Now.Add(TimeSpan.FromHours(1)), CausalContext.HashOf("k"u8));
+        var ahead = new CausalContext(
+            VersionVector.Of(new Dot(CausalHistory.Actor(1), 7)),
+            Now.Add(TimeSpan.FromHours(1)),
+            CausalContext.HashOf("k"u8)
+        );
         var set = Apply(DottedSet.Empty, Put("a") with { Context = ahead.Encode() });
         Assert.Equal(ahead.Newest.Next, set.NewestTimestamp);
     }
@@ -83,21 +107,46 @@ public sealed class WriteEvaluatorTests
         var invented = new CausalContext(VersionVector.Of(new Dot(Actor, 1_000)), Now, CausalContext.HashOf("k"u8));
         foreach (var context in new[] { future, invented })
         {
-            var failure = WriteEvaluator.Evaluate(ConflictPolicy.Siblings, DottedSet.Empty, Put("a") with { Context = context.Encode() }, Next(), Now, out _);
+            var failure = WriteEvaluator.Evaluate(
+                ConflictPolicy.Siblings,
+                DottedSet.Empty,
+                Put("a") with
+                {
+                    Context = context.Encode(),
+                },
+                Next(),
+                Now,
+                out _
+            );
             Assert.Equal((ErrorCode.InvalidRequest, Outcome.NotApplied), (failure!.Code, failure.Outcome));
         }
     }
 
-    /// <summary>Counters are positions in a log that all keys of the partition share: the context of another key would cover values that nobody looked at.</summary>
+    /// <summary>
+    /// Counters are positions in a log that all keys of the partition share: the context of another key would cover
+    /// values that nobody looked at.
+    /// </summary>
     [Fact]
     public void The_context_of_another_key_is_refused()
     {
         var one = Apply(DottedSet.Empty, Put("a"));
-        var failure = WriteEvaluator.Evaluate(ConflictPolicy.Siblings, one, Put("b") with { Context = CausalContext.Of(one, "other"u8).Encode() }, Next(), Now, out _);
+        var failure = WriteEvaluator.Evaluate(
+            ConflictPolicy.Siblings,
+            one,
+            Put("b") with
+            {
+                Context = CausalContext.Of(one, "other"u8).Encode(),
+            },
+            Next(),
+            Now,
+            out _
+        );
         Assert.Equal((ErrorCode.InvalidRequest, Outcome.NotApplied), (failure!.Code, failure.Outcome));
     }
 
-    /// <summary>A cache that is written with a time to live and without contexts must not fill up with what nobody can read.</summary>
+    /// <summary>
+    /// A cache that is written with a time to live and without contexts must not fill up with what nobody can read.
+    /// </summary>
     [Fact]
     public void Values_that_have_expired_do_not_count_as_siblings()
     {
@@ -105,11 +154,23 @@ public sealed class WriteEvaluatorTests
         for (var sibling = 0; sibling < EventualLimits.MaxSiblings; sibling++)
             set = Apply(set, Put("v") with { TimeToLive = sibling == 7 ? null : TimeSpan.FromSeconds(1) });
 
-        Assert.Null(WriteEvaluator.Evaluate(ConflictPolicy.Siblings, set, Put("new"), Next(), Now.Add(TimeSpan.FromSeconds(2)), out var result));
+        Assert.Null(
+            WriteEvaluator.Evaluate(
+                ConflictPolicy.Siblings,
+                set,
+                Put("new"),
+                Next(),
+                Now.Add(TimeSpan.FromSeconds(2)),
+                out var result
+            )
+        );
 
         Assert.Equal(["v", "new"], Values(result.Set));
         Assert.Empty(result.Conflicts);
-        Assert.Equal(ErrorCode.TooManySiblings, WriteEvaluator.Evaluate(ConflictPolicy.Siblings, set, Put("new"), Next(), Now, out _)!.Code);
+        Assert.Equal(
+            ErrorCode.TooManySiblings,
+            WriteEvaluator.Evaluate(ConflictPolicy.Siblings, set, Put("new"), Next(), Now, out _)!.Code
+        );
     }
 
     [Theory]
@@ -119,29 +180,56 @@ public sealed class WriteEvaluatorTests
     [InlineData(ConflictPolicy.Register, CrdtAction.Remove)]
     public void An_operation_of_another_type_is_refused(ConflictPolicy policy, CrdtAction action)
     {
-        var write = new EventualWrite { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = new(action, 1, [new("x"u8.ToArray(), default)]) };
-        Assert.Equal(ErrorCode.UnsupportedForFamily, WriteEvaluator.Evaluate(policy, DottedSet.Empty, write, Next(), Now, out _)!.Code);
+        var write = new EventualWrite
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = new(action, 1, [new("x"u8.ToArray(), default)]),
+        };
+        Assert.Equal(
+            ErrorCode.UnsupportedForFamily,
+            WriteEvaluator.Evaluate(policy, DottedSet.Empty, write, Next(), Now, out _)!.Code
+        );
     }
 
     [Fact]
     public void A_plain_value_is_refused_where_keys_hold_a_data_type() =>
-        Assert.Equal(ErrorCode.UnsupportedForFamily, WriteEvaluator.Evaluate(ConflictPolicy.Counter, DottedSet.Empty, Put("a"), Next(), Now, out _)!.Code);
+        Assert.Equal(
+            ErrorCode.UnsupportedForFamily,
+            WriteEvaluator.Evaluate(ConflictPolicy.Counter, DottedSet.Empty, Put("a"), Next(), Now, out _)!.Code
+        );
 
     [Fact]
     public void A_counter_that_would_leave_its_bits_is_refused()
     {
-        var write = new EventualWrite { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Operate, Operation = CrdtOperation.Increment(long.MaxValue) };
+        var write = new EventualWrite
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Operate,
+            Operation = CrdtOperation.Increment(long.MaxValue),
+        };
         Assert.Null(WriteEvaluator.Evaluate(ConflictPolicy.Counter, DottedSet.Empty, write, Next(), Now, out var full));
-        Assert.Equal(ErrorCode.InvalidRequest, WriteEvaluator.Evaluate(ConflictPolicy.Counter, full.Set, write, Next(), Now, out _)!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            WriteEvaluator.Evaluate(ConflictPolicy.Counter, full.Set, write, Next(), Now, out _)!.Code
+        );
     }
 
     private static EventualWrite Put(string value) =>
-        new() { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Put, Value = Encoding.UTF8.GetBytes(value), ContentType = "text/plain" };
+        new()
+        {
+            Key = "k"u8.ToArray(),
+            Kind = EventualWriteKind.Put,
+            Value = Encoding.UTF8.GetBytes(value),
+            ContentType = "text/plain",
+        };
 
     private static EventualWrite Delete() => new() { Key = "k"u8.ToArray(), Kind = EventualWriteKind.Delete };
 
     private static IEnumerable<string> Values(DottedSet set) =>
-        set.Siblings.Select(sibling => Encoding.UTF8.GetString(Engine.Records.StoredValue.Read(sibling.Stored).Value.Span));
+        set.Siblings.Select(sibling =>
+            Encoding.UTF8.GetString(Engine.Records.StoredValue.Read(sibling.Stored).Value.Span)
+        );
 
     private Dot Next() => new(Actor, ++_counter);
 

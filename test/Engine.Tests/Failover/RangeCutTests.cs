@@ -22,51 +22,96 @@ public sealed class RangeCutTests
     private static readonly string[] Keys = ["a", "b", "c", "d"];
 
     [Fact]
-    public void Successors_have_every_commit_up_to_the_cut_and_all_others_are_found_as_lost() => Gen.Int.Sample(
-        seed =>
-        {
-            var random = new Random(seed);
-            var history = new History(random);
-            var choice = new CutChoice([.. history.Ranges.Select((rig, index) => RangeCut.Survey(rig.Range.Acceptor, "n", isImported: false)! with { Range = new(index) })]);
-            if (choice.FindSources(choice.Newest, _ => true)!.Count < 2)
-                return; // one range has collected beyond the other's intent
-            var candidates = history.Writes.SelectMany(write => new[] { write.Version, write.Version.Previous }).Where(at => at >= choice.Oldest && at <= choice.Newest);
-            var upTo = random.GetItems([.. candidates, choice.Newest], 1)[0];
-
-            foreach (var (index, rig) in history.Ranges.Index())
+    public void Successors_have_every_commit_up_to_the_cut_and_all_others_are_found_as_lost() =>
+        Gen.Int.Sample(
+            seed =>
             {
-                var successor = Succeed(rig, upTo);
-                var writes = history.Writes.FindAll(write => write.Range == index);
-                foreach (var key in Keys)
-                    Assert.Equal(writes.FindLast(write => write.Key == key && write.Version <= upTo)?.Value, Read(rig, successor, key));
-                foreach (var (work, commit) in index == 0 ? history.Transactions : [])
-                {
-                    var decision = rig.Flushed(successor.DecideAsync(new RangeDecide(work.Transaction, work.Deadline, Aborts: true, IsPrepared: true)).AsTask());
-                    Assert.Equal(commit <= upTo ? commit : Timestamp.Zero, decision.Outcome);
-                }
+                var random = new Random(seed);
+                var history = new History(random);
+                var choice = new CutChoice([
+                    .. history.Ranges.Select(
+                        (rig, index) =>
+                            RangeCut.Survey(rig.Range.Acceptor, "n", isImported: false)! with
+                            {
+                                Range = new(index),
+                            }
+                    ),
+                ]);
+                if (choice.FindSources(choice.Newest, _ => true)!.Count < 2)
+                    return; // one range has collected beyond the other's intent
+                var candidates = history
+                    .Writes.SelectMany(write => new[] { write.Version, write.Version.Previous })
+                    .Where(at => at >= choice.Oldest && at <= choice.Newest);
+                var upTo = random.GetItems([.. candidates, choice.Newest], 1)[0];
 
-                var lost = LaterWrites.Find(rig.Range.Replica, RangeRig.Descriptor, KeyspacePartitioning.Range, upTo).Select(later => later.Write);
-                Assert.Equal(
-                    writes.Where(write => write.Version > upTo && write != history.Unresolved).Select(write => (write.Key, write.Value, false))
-                        .Concat(index == 1 && history.Intent is { } intent ? [(intent.Key, intent.Value, true)] : []).Order(),
-                    lost.Select(write => (Encoding.UTF8.GetString(write.Key.Span), write.Deleted ? null : Encoding.UTF8.GetString(write.Value.Span), write.IsUndecided)).Order());
-            }
-        },
-        iter: 60);
+                foreach (var (index, rig) in history.Ranges.Index())
+                {
+                    var successor = Succeed(rig, upTo);
+                    var writes = history.Writes.FindAll(write => write.Range == index);
+                    foreach (var key in Keys)
+                        Assert.Equal(
+                            writes.FindLast(write => write.Key == key && write.Version <= upTo)?.Value,
+                            Read(rig, successor, key)
+                        );
+                    foreach (var (work, commit) in index == 0 ? history.Transactions : [])
+                    {
+                        var decision = rig.Flushed(
+                            successor
+                                .DecideAsync(
+                                    new RangeDecide(work.Transaction, work.Deadline, Aborts: true, IsPrepared: true)
+                                )
+                                .AsTask()
+                        );
+                        Assert.Equal(commit <= upTo ? commit : Timestamp.Zero, decision.Outcome);
+                    }
+
+                    var lost = LaterWrites
+                        .Find(rig.Range.Replica, RangeRig.Descriptor, KeyspacePartitioning.Range, upTo)
+                        .Select(later => later.Write);
+                    Assert.Equal(
+                        writes
+                            .Where(write => write.Version > upTo && write != history.Unresolved)
+                            .Select(write => (write.Key, write.Value, false))
+                            .Concat(
+                                index == 1 && history.Intent is { } intent ? [(intent.Key, intent.Value, true)] : []
+                            )
+                            .Order(),
+                        lost.Select(write =>
+                                (
+                                    Encoding.UTF8.GetString(write.Key.Span),
+                                    write.Deleted ? null : Encoding.UTF8.GetString(write.Value.Span),
+                                    write.IsUndecided
+                                )
+                            )
+                            .Order()
+                    );
+                }
+            },
+            iter: 60
+        );
 
     [Fact]
     public void A_repeated_request_is_answered_from_memory_only_if_its_effect_is_kept()
     {
         var rig = new ParticipantRig();
-        RangeWrite[] requests = [.. Enumerable.Range(0, 4).Select(index => new RangeWrite([RangeRig.Put(Keys[index], "v")], Generation: 1)
-        {
-            Id = index % 2 == 0 ? new WriteId(rig.Now, 1) : WriteId.None,
-            Idempotency = index % 2 == 0 ? null : new IdempotencyStamp(Keys[index], 1, default),
-        })];
+        RangeWrite[] requests =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(index => new RangeWrite([RangeRig.Put(Keys[index], "v")], Generation: 1)
+                {
+                    Id = index % 2 == 0 ? new WriteId(rig.Now, 1) : WriteId.None,
+                    Idempotency = index % 2 == 0 ? null : new IdempotencyStamp(Keys[index], 1, default),
+                }),
+        ];
         var versions = Array.ConvertAll(requests, request => rig.Write(request).Version);
         var successor = Succeed(rig, versions[1]);
 
-        var repeated = Array.ConvertAll(requests, request => rig.Flushed(successor.WriteAsync(request with { IsRepetition = request.Idempotency is null }).AsTask()).Version);
+        var repeated = Array.ConvertAll(requests, request =>
+            rig.Flushed(
+                successor.WriteAsync(request with { IsRepetition = request.Idempotency is null }).AsTask()
+            ).Version
+        );
 
         Assert.Equal(versions[..2], repeated[..2]);
         Assert.All(repeated[2..], version => Assert.True(version > versions[3]));
@@ -81,7 +126,9 @@ public sealed class RangeCutTests
         var id = rig.NewId();
         var successor = Succeed(rig, kept);
 
-        var commit = rig.Flushed(successor.CommitAsync(RangeCommit.Alone(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")))).AsTask());
+        var commit = rig.Flushed(
+            successor.CommitAsync(RangeCommit.Alone(rig.Work(id, id.Began, RangeRig.Put("a", "after lost")))).AsTask()
+        );
 
         Assert.Equal((ErrorCode.TransactionExpired, "kept"), (commit.Failure?.Code, Read(rig, successor, "a")));
     }
@@ -93,11 +140,21 @@ public sealed class RangeCutTests
         var (value, upTo) = (new string('v', 1000), Timestamp.Zero);
         for (var round = 0; round < 3; round++)
         {
-            var versions = Enumerable.Range(0, 300).Chunk(50).Select(keys => rig.Range.Write([.. keys.Select(key => RangeRig.Put($"k{key}", value + round))]).Version).ToList();
+            var versions = Enumerable
+                .Range(0, 300)
+                .Chunk(50)
+                .Select(keys =>
+                    rig.Range.Write([.. keys.Select(key => RangeRig.Put($"k{key}", value + round))]).Version
+                )
+                .ToList();
             upTo = round == 1 ? versions[^1] : upTo;
         }
 
-        using var replica = RangeReplica.Open(rig.Range.Replica.Options, rig.Range.Disk.AfterProcessKill(), rig.Range.Clock);
+        using var replica = RangeReplica.Open(
+            rig.Range.Replica.Options,
+            rig.Range.Disk.AfterProcessKill(),
+            rig.Range.Clock
+        );
         var successor = Succeed(rig, upTo, Open(rig, replica));
 
         Assert.Equal(600, successor.Replica.GetFigures().Versions);
@@ -107,9 +164,19 @@ public sealed class RangeCutTests
     [Fact]
     public void A_reader_that_ends_before_the_oldest_snapshot_of_another_range_is_left_out()
     {
-        static ReaderSnapshots Reader(long range, string node, ulong oldest, ulong newest) => new(new(range), new(node, Guid.Empty), default, new(oldest), new(newest), new(newest));
-        var choice = new CutChoice([Reader(1, "us", 0, 30), Reader(1, "ap", 10, 50), Reader(2, "us", 20, 40), Reader(3, "us", 0, 19)]);
-        string[]? SourcesAt(ulong upTo) => choice.FindSources(new(upTo), node => node == "us")?.Select(source => $"{source.Range}@{source.Reader.Node}").ToArray();
+        static ReaderSnapshots Reader(long range, string node, ulong oldest, ulong newest) =>
+            new(new(range), new(node, Guid.Empty), default, new(oldest), new(newest), new(newest));
+        var choice = new CutChoice([
+            Reader(1, "us", 0, 30),
+            Reader(1, "ap", 10, 50),
+            Reader(2, "us", 20, 40),
+            Reader(3, "us", 0, 19),
+        ]);
+        string[]? SourcesAt(ulong upTo) =>
+            choice
+                .FindSources(new(upTo), node => node == "us")
+                ?.Select(source => $"{source.Range}@{source.Reader.Node}")
+                .ToArray();
 
         Assert.Equal((20UL, 40UL, 50UL), (choice.Oldest.Value, choice.Newest.Value, choice.Known.Value));
         Assert.Equal("1@ap 2@us", string.Join(' ', SourcesAt(40)!));
@@ -133,21 +200,37 @@ public sealed class RangeCutTests
 
         Anchor(isSettled: false);
         var after = kept.Now;
-        var (unconfirmed, inReader, elsewhere) = (Anchor(isSettled: false), Anchor(isSettled: true), Anchor(isSettled: true));
+        var (unconfirmed, inReader, elsewhere) = (
+            Anchor(isSettled: false),
+            Anchor(isSettled: true),
+            Anchor(isSettled: true)
+        );
         var (anchorLost, prepared) = kept.Prepared(RangeRig.Put("b", "v"));
         kept.Resolve(anchorLost, prepared);
         var (undecided, _) = kept.Prepared(RangeRig.Put("c", "v"));
         var survey = new LossSurvey([ParticipantRig.Participants[1]], [], after, kept.Now);
 
         var parts = LaterWrites.FindKeptParts(kept.Range.Replica, RangeRig.Descriptor, survey, _ => "lost").ToList();
-        var torn = LaterWrites.FindTorn([.. parts, new(inReader, "lost", IsLost: true, IsAnchor: false), new(undecided, "lost", IsLost: true, IsAnchor: true)]);
+        var torn = LaterWrites.FindTorn([
+            .. parts,
+            new(inReader, "lost", IsLost: true, IsAnchor: false),
+            new(undecided, "lost", IsLost: true, IsAnchor: true),
+        ]);
 
         Assert.Contains(parts, part => part.Transaction == elsewhere);
-        Assert.Equal([(unconfirmed, "lost test"), (inReader, "lost test"), (anchorLost, "test")], torn.Select(found => (found.Id, string.Join(' ', found.Keyspaces))));
+        Assert.Equal(
+            [(unconfirmed, "lost test"), (inReader, "lost test"), (anchorLost, "test")],
+            torn.Select(found => (found.Id, string.Join(' ', found.Keyspaces)))
+        );
     }
 
     private static ReplicaAcceptor Open(ParticipantRig rig, RangeReplica replica) =>
-        new(replica, ReplicationOptions.Default, rig.Range.Time, new LeaseMemory(rig.Range.Time, rig.Range.Time.GetTimestamp()));
+        new(
+            replica,
+            ReplicationOptions.Default,
+            rig.Range.Time,
+            new LeaseMemory(rig.Range.Time, rig.Range.Time.GetTimestamp())
+        );
 
     /// <summary>Fills a successor on another disk, and leads it.</summary>
     private static RangeLeader Succeed(ParticipantRig rig, Timestamp upTo, ReplicaAcceptor? reader = null)
@@ -164,14 +247,19 @@ public sealed class RangeCutTests
 
     private static string? Read(ParticipantRig rig, RangeLeader leader, string key)
     {
-        var read = rig.Flushed(leader.ReadAsync(new RangeRead(Encoding.UTF8.GetBytes(key), Timestamp.Zero, Generation: 1)).AsTask());
+        var read = rig.Flushed(
+            leader.ReadAsync(new RangeRead(Encoding.UTF8.GetBytes(key), Timestamp.Zero, Generation: 1)).AsTask()
+        );
         Assert.Null(read.Failure);
         return read.Found ? Encoding.UTF8.GetString(read.Value.Span) : null;
     }
 
     private sealed record Written(int Range, string Key, string? Value, Timestamp Version);
 
-    /// <summary>Random writes in two ranges, and transactions that the first decides for both. The last one may stay prepared in the second range.</summary>
+    /// <summary>
+    /// Random writes in two ranges, and transactions that the first decides for both. The last one may stay prepared in
+    /// the second range.
+    /// </summary>
     private sealed class History
     {
         private readonly Random _random;
@@ -212,7 +300,10 @@ public sealed class RangeCutTests
         private (Written Written, KeyWrite Write) Draw(int range)
         {
             var (key, value) = (Keys[_random.Next(Keys.Length)], _random.Next(4) == 0 ? null : $"v{_random.Next()}");
-            return (new(range, key, value, Timestamp.Zero), value is null ? RangeRig.Delete(key) : RangeRig.Put(key, value));
+            return (
+                new(range, key, value, Timestamp.Zero),
+                value is null ? RangeRig.Delete(key) : RangeRig.Put(key, value)
+            );
         }
 
         private void Write(int range)

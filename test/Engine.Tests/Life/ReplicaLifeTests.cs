@@ -46,7 +46,15 @@ public sealed class ReplicaLifeTests
         _time.Advance(life.PauseBetweenReopenings);
         Assert.True(Use(life));
 
-        Assert.Equal([(LifeNews.Broken, FailedSync), (LifeNews.Reopened, FailedSync), (LifeNews.Broken, FailedSync), (LifeNews.Reopened, FailedSync)], _told);
+        Assert.Equal(
+            [
+                (LifeNews.Broken, FailedSync),
+                (LifeNews.Reopened, FailedSync),
+                (LifeNews.Broken, FailedSync),
+                (LifeNews.Reopened, FailedSync),
+            ],
+            _told
+        );
         Assert.Equal(0, _putAside);
     }
 
@@ -155,37 +163,51 @@ public sealed class ReplicaLifeTests
         Assert.Equal(LifeState.Broken, life.State);
     }
 
-    /// <summary>In whatever order things happen, a log is put aside only for a leader, and only when it was damaged at the last look.</summary>
+    /// <summary>
+    /// In whatever order things happen, a log is put aside only for a leader, and only when it was damaged at the last
+    /// look.
+    /// </summary>
     [Fact]
-    public void No_course_of_events_costs_a_log_that_can_be_read() => Gen.Int[0, 8].Array[0, 60].Sample(events =>
-    {
-        var life = Life();
-        foreach (var what in events)
-        {
-            var (wasLost, isDamaged, isPutAside, byLeader) = (life.IsLost, false, false, what % 2 == 0);
-            if (life.ShouldOpen())
-            {
-                Assert.False(wasLost);
-                life.Open(byLeader, () =>
+    public void No_course_of_events_costs_a_log_that_can_be_read() =>
+        Gen.Int[0, 8]
+            .Array[0, 60]
+            .Sample(
+                events =>
                 {
-                    isDamaged = what <= 4;
-                    if (what <= 5)
-                        throw isDamaged ? Damage : Passing;
-                }, () =>
-                {
-                    isPutAside = true;
-                    return what != 2;
-                });
-                Assert.True(!isPutAside || (isDamaged && byLeader));
-            }
+                    var life = Life();
+                    foreach (var what in events)
+                    {
+                        var (wasLost, isDamaged, isPutAside, byLeader) = (life.IsLost, false, false, what % 2 == 0);
+                        if (life.ShouldOpen())
+                        {
+                            Assert.False(wasLost);
+                            life.Open(
+                                byLeader,
+                                () =>
+                                {
+                                    isDamaged = what <= 4;
+                                    if (what <= 5)
+                                        throw isDamaged ? Damage : Passing;
+                                },
+                                () =>
+                                {
+                                    isPutAside = true;
+                                    return what != 2;
+                                }
+                            );
+                            Assert.True(!isPutAside || (isDamaged && byLeader));
+                        }
 
-            if (what == 7)
-                life.Break(FailedSync);
-            if (what == 8)
-                life.Closed();
-            _time.Advance(TimeSpan.FromSeconds(what));
-        }
-    }, iter: 20_000, threads: 1);
+                        if (what == 7)
+                            life.Break(FailedSync);
+                        if (what == 8)
+                            life.Closed();
+                        _time.Advance(TimeSpan.FromSeconds(what));
+                    }
+                },
+                iter: 20_000,
+                threads: 1
+            );
 
     private ReplicaLife Life(bool votes = true) => new(votes, _time, (news, reason) => _told.Add((news, reason)));
 
@@ -206,11 +228,15 @@ public sealed class ReplicaLifeTests
         var attempts = 0;
         if (!life.ShouldOpen())
             return false;
-        life.Open(byLeader, () =>
-        {
-            if (found.Length > 0 && found[Math.Min(attempts++, found.Length - 1)] is { } exception)
-                throw exception;
-        }, () => ++_putAside > 0);
+        life.Open(
+            byLeader,
+            () =>
+            {
+                if (found.Length > 0 && found[Math.Min(attempts++, found.Length - 1)] is { } exception)
+                    throw exception;
+            },
+            () => ++_putAside > 0
+        );
         return true;
     }
 }

@@ -8,7 +8,9 @@ internal sealed record ModelVersion(ulong Timestamp, bool IsTombstone, ulong Exp
     public bool IsLiveAt(ulong at) => !IsTombstone && (ExpiresAt == 0 || ExpiresAt > at);
 }
 
-/// <summary>What <see cref="MvccStore"/> must equal: every version ever applied, never collected, read by definition.</summary>
+/// <summary>
+/// What <see cref="MvccStore"/> must equal: every version ever applied, never collected, read by definition.
+/// </summary>
 internal sealed class FullHistoryModel
 {
     private readonly SortedDictionary<byte[], SortedDictionary<ulong, ModelVersion>> _chains = new(ByteOrder.Instance);
@@ -35,7 +37,9 @@ internal sealed class FullHistoryModel
         return newest is not null && newest.IsLiveAt(at) ? newest : null;
     }
 
-    /// <summary>Above the threshold everything; at or below it the newest, if it is live at the threshold. Newest first.</summary>
+    /// <summary>
+    /// Above the threshold everything; at or below it the newest, if it is live at the threshold. Newest first.
+    /// </summary>
     public List<ModelVersion> History(byte[] key)
     {
         var chain = Chain(key).ToList();
@@ -51,7 +55,10 @@ internal sealed class FullHistoryModel
         var rows = new List<(byte[], ModelVersion)>();
         foreach (var key in _chains.Keys)
         {
-            if (ByteOrder.Instance.Compare(key, start) < 0 || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0))
+            if (
+                ByteOrder.Instance.Compare(key, start) < 0
+                || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0)
+            )
                 continue;
             if (Get(key, at) is { } version)
                 rows.Add((key, version));
@@ -62,24 +69,41 @@ internal sealed class FullHistoryModel
         return rows;
     }
 
-    /// <summary>All versions of an interval of keys and of time, by timestamp and key, each with the live one that it replaced.</summary>
-    public List<(byte[] Key, ModelVersion Version, ulong Previous)> Changes(byte[] start, byte[]? end, ulong after, ulong upTo)
+    /// <summary>
+    /// All versions of an interval of keys and of time, by timestamp and key, each with the live one that it replaced.
+    /// </summary>
+    public List<(byte[] Key, ModelVersion Version, ulong Previous)> Changes(
+        byte[] start,
+        byte[]? end,
+        ulong after,
+        ulong upTo
+    )
     {
         var changes = new List<(byte[] Key, ModelVersion Version, ulong Previous)>();
         foreach (var (key, chain) in _chains)
         {
-            if (ByteOrder.Instance.Compare(key, start) < 0 || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0))
+            if (
+                ByteOrder.Instance.Compare(key, start) < 0
+                || (end is not null && ByteOrder.Instance.Compare(key, end) >= 0)
+            )
                 continue;
-            foreach (var version in chain.Values.Where(version => version.Timestamp > after && version.Timestamp <= upTo))
+            foreach (
+                var version in chain.Values.Where(version => version.Timestamp > after && version.Timestamp <= upTo)
+            )
             {
                 var older = chain.Values.LastOrDefault(other => other.Timestamp < version.Timestamp);
-                changes.Add((key, version, older is not null && older.IsLiveAt(version.Timestamp) ? older.Timestamp : 0));
+                changes.Add(
+                    (key, version, older is not null && older.IsLiveAt(version.Timestamp) ? older.Timestamp : 0)
+                );
             }
         }
 
-        changes.Sort((left, right) => left.Version.Timestamp != right.Version.Timestamp
-            ? left.Version.Timestamp.CompareTo(right.Version.Timestamp)
-            : ByteOrder.Instance.Compare(left.Key, right.Key));
+        changes.Sort(
+            (left, right) =>
+                left.Version.Timestamp != right.Version.Timestamp
+                    ? left.Version.Timestamp.CompareTo(right.Version.Timestamp)
+                    : ByteOrder.Instance.Compare(left.Key, right.Key)
+        );
         return changes;
     }
 

@@ -7,22 +7,51 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 
-/// <summary>Blocks of checkpoints: their bytes, their bounds, and what a damaged one does. Crash and replay are in <see cref="MvccModelTests"/>.</summary>
+/// <summary>
+/// Blocks of checkpoints: their bytes, their bounds, and what a damaged one does. Crash and replay are in
+/// <see cref="MvccModelTests"/>.
+/// </summary>
 public sealed class MvccCheckpointTests
 {
     // Format version 1 as it was first written. It must stay readable for ever.
     private const string PinnedBlock =
-        "01" + "0500000000000000" + "0400000000000000" + "05000000" +
-        "00" + "00" + "03" + "61612F" + "14" + "02" + "6869" +
-        "04" + "05" + "00" +
-        "01" + "02" + "01" + "62" + "0E" +
-        "02" + "03" + "01" + "63" + "0C" + "C801" + "01" + "7A" +
-        "00" + "00" + "01" + "FF" + "0E" + "00";
+        "01"
+        + "0500000000000000"
+        + "0400000000000000"
+        + "05000000"
+        + "00"
+        + "00"
+        + "03"
+        + "61612F"
+        + "14"
+        + "02"
+        + "6869"
+        + "04"
+        + "05"
+        + "00"
+        + "01"
+        + "02"
+        + "01"
+        + "62"
+        + "0E"
+        + "02"
+        + "03"
+        + "01"
+        + "63"
+        + "0C"
+        + "C801"
+        + "01"
+        + "7A"
+        + "00"
+        + "00"
+        + "01"
+        + "FF"
+        + "0E"
+        + "00";
 
     // Format version 2 differs by the version and by what a tombstone may have.
     private const string PinnedTombstoneWithValue =
-        "02" + "0000000000000000" + "0000000000000000" + "01000000" +
-        "09" + "00" + "01" + "6B" + "14" + "02" + "FE01";
+        "02" + "0000000000000000" + "0000000000000000" + "01000000" + "09" + "00" + "01" + "6B" + "14" + "02" + "FE01";
 
     [Fact]
     public void The_bytes_of_format_version_2_are_pinned()
@@ -74,7 +103,13 @@ public sealed class MvccCheckpointTests
     {
         var store = new MvccStore();
         for (var index = 0; index < 500; index++)
-            store.Apply(Encoding.UTF8.GetBytes($"key-{index:D4}"), new(1), tombstone: false, default, new byte[index == 250 ? 9000 : 100]);
+            store.Apply(
+                Encoding.UTF8.GetBytes($"key-{index:D4}"),
+                new(1),
+                tombstone: false,
+                default,
+                new byte[index == 250 ? 9000 : 100]
+            );
 
         var blocks = Blocks(store, 4096);
         Assert.Equal(1, blocks.Count(block => block.Length > 4096));
@@ -133,25 +168,32 @@ public sealed class MvccCheckpointTests
 
     [Fact]
     public void A_damaged_block_is_refused_or_read_as_a_whole_store_but_does_no_other_harm() =>
-        Gen.Select(Gen.Int[0, (PinnedBlock.Length / 2) - 1], Gen.Byte, Gen.Int[0, (PinnedBlock.Length / 2) - 1], Gen.Byte).Sample(
-            (first, firstValue, second, secondValue) =>
-            {
-                var block = Convert.FromHexString(PinnedBlock);
-                block[first] = firstValue;
-                block[second] = secondValue;
-                var store = new MvccStore();
-                try
+        Gen.Select(
+                Gen.Int[0, (PinnedBlock.Length / 2) - 1],
+                Gen.Byte,
+                Gen.Int[0, (PinnedBlock.Length / 2) - 1],
+                Gen.Byte
+            )
+            .Sample(
+                (first, firstValue, second, secondValue) =>
                 {
-                    store.LoadBlock(block);
-                }
-                catch (InvalidDataException)
-                {
-                    return;
-                }
+                    var block = Convert.FromHexString(PinnedBlock);
+                    block[first] = firstValue;
+                    block[second] = secondValue;
+                    var store = new MvccStore();
+                    try
+                    {
+                        store.LoadBlock(block);
+                    }
+                    catch (InvalidDataException)
+                    {
+                        return;
+                    }
 
-                StoreInvariants.Check(store);
-            },
-            iter: Effort.Of(4000, 20_000));
+                    StoreInvariants.Check(store);
+                },
+                iter: Effort.Of(4000, 20_000)
+            );
 
     private static MvccStore Sample()
     {

@@ -106,8 +106,7 @@ public sealed class MvccCollectionTests
             Assert.InRange(progress.Examined, 0, 100 + LeafBlock.Capacity);
             Assert.True(store.TryGet(Key, new(5000), out _));
             slices++;
-        }
-        while (!progress.PassComplete);
+        } while (!progress.PassComplete);
         Assert.InRange(slices, 30, 60);
         Assert.Equal(1, store.Versions);
         StoreInvariants.Check(store);
@@ -127,7 +126,13 @@ public sealed class MvccCollectionTests
                 var isTombstone = random.Next(20) == 0;
                 var value = new byte[isTombstone ? 0 : random.Next(64, 600)];
                 random.NextBytes(value);
-                store.Apply(Encoding.UTF8.GetBytes($"key-{random.Next(8000)}"), new(++timestamp), isTombstone, default, value);
+                store.Apply(
+                    Encoding.UTF8.GetBytes($"key-{random.Next(8000)}"),
+                    new(++timestamp),
+                    isTombstone,
+                    default,
+                    value
+                );
             }
 
             for (var read = 0; read < 20; read++)

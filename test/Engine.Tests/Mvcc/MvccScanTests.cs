@@ -4,7 +4,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 
-/// <summary>The bounds of a slice, and what a scan costs. Equality with the model is in <see cref="MvccModelTests"/>.</summary>
+/// <summary>
+/// The bounds of a slice, and what a scan costs. Equality with the model is in <see cref="MvccModelTests"/>.
+/// </summary>
 public sealed class MvccScanTests
 {
     [Theory]

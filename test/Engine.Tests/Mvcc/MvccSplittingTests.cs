@@ -5,7 +5,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 
-/// <summary>The upper part of a store is copied and removed, in slices, while the lower part is written and garbage is collected.</summary>
+/// <summary>
+/// The upper part of a store is copied and removed, in slices, while the lower part is written and garbage is
+/// collected.
+/// </summary>
 public sealed class MvccSplittingTests
 {
     [Fact]
@@ -17,7 +20,12 @@ public sealed class MvccSplittingTests
 
     private static void Divide(Random random)
     {
-        var keys = Enumerable.Range(0, 1 + random.Next(600)).Select(index => Encoding.UTF8.GetBytes($"tenant-{index % 7}/{new string('x', index % 40)}/{index * 7919 % 100_003}")).ToList();
+        var keys = Enumerable
+            .Range(0, 1 + random.Next(600))
+            .Select(index =>
+                Encoding.UTF8.GetBytes($"tenant-{index % 7}/{new string('x', index % 40)}/{index * 7919 % 100_003}")
+            )
+            .ToList();
         var store = new MvccStore();
         var time = 0UL;
         Write(store, keys, random.Next(4000));
@@ -25,13 +33,16 @@ public sealed class MvccSplittingTests
         while (random.Next(4) != 0)
             store.CollectSlice(1 + random.Next(500));
         var start = random.Next(10) == 0 ? "tenant-3"u8.ToArray() : keys[random.Next(keys.Count)];
-        var (lower, upper) = (keys.Where(key => key.AsSpan().SequenceCompareTo(start) < 0).ToList(), keys.Where(key => key.AsSpan().SequenceCompareTo(start) >= 0).ToList());
+        var (lower, upper) = (
+            keys.Where(key => key.AsSpan().SequenceCompareTo(start) < 0).ToList(),
+            keys.Where(key => key.AsSpan().SequenceCompareTo(start) >= 0).ToList()
+        );
         var expected = upper.ConvertAll(key => History(store, key));
 
         var copy = new MvccStore();
         var cursor = store.BeginCopy(start, store.GcThreshold);
         var block = new ArrayBufferWriter<byte>();
-        for (var more = true; more;)
+        for (var more = true; more; )
         {
             block.ResetWrittenCount();
             more = store.WriteSlice(cursor, block, 1 + random.Next(5000));
@@ -60,7 +71,13 @@ public sealed class MvccSplittingTests
         void Write(MvccStore into, List<byte[]> among, int count)
         {
             for (; count > 0 && among.Count > 0; count--)
-                into.Apply(among[random.Next(among.Count)], new(++time), tombstone: random.Next(8) == 0, default, new byte[random.Next(200)]);
+                into.Apply(
+                    among[random.Next(among.Count)],
+                    new(++time),
+                    tombstone: random.Next(8) == 0,
+                    default,
+                    new byte[random.Next(200)]
+                );
         }
     }
 
@@ -68,6 +85,9 @@ public sealed class MvccSplittingTests
     {
         var versions = new List<MvccVersion>();
         store.History(key, int.MaxValue, versions);
-        return string.Join(' ', versions.Select(version => $"{version.Timestamp}{(version.IsTombstone ? "-" : version.Value.Length)}"));
+        return string.Join(
+            ' ',
+            versions.Select(version => $"{version.Timestamp}{(version.IsTombstone ? "-" : version.Value.Length)}")
+        );
     }
 }

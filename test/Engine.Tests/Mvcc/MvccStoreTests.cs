@@ -77,27 +77,58 @@ public sealed class MvccStoreTests
 
     [Fact]
     public void Changes_of_an_interval_are_its_versions_in_an_interval_of_time() =>
-        Gen.Select(Gen.Select(Gen.Int[0, 6], Gen.ULong[1, 40]).Array[0, 60], Gen.Int[0, 7], Gen.Int[0, 7], Gen.ULong[0, 40], Gen.ULong[0, 40]).Sample(
-            (applied, start, end, after, upTo) =>
-            {
-                var store = new MvccStore();
-                foreach (var (key, timestamp) in applied)
-                    store.Apply([(byte)key], new(timestamp), tombstone: timestamp % 3 == 0, default, []);
-                bool IsIn((int Key, ulong Timestamp) version) => version.Timestamp > after && version.Timestamp <= upTo;
+        Gen.Select(
+                Gen.Select(Gen.Int[0, 6], Gen.ULong[1, 40]).Array[0, 60],
+                Gen.Int[0, 7],
+                Gen.Int[0, 7],
+                Gen.ULong[0, 40],
+                Gen.ULong[0, 40]
+            )
+            .Sample(
+                (applied, start, end, after, upTo) =>
+                {
+                    var store = new MvccStore();
+                    foreach (var (key, timestamp) in applied)
+                        store.Apply([(byte)key], new(timestamp), tombstone: timestamp % 3 == 0, default, []);
+                    bool IsIn((int Key, ulong Timestamp) version) =>
+                        version.Timestamp > after && version.Timestamp <= upTo;
 
-                var rows = new List<MvccRow>();
-                store.Changes([(byte)start], [(byte)end], hasEnd: end < 7, new(after), new(upTo), int.MaxValue, rows);
-                var expected = applied.Distinct().Where(IsIn).Where(version => version.Item1 >= start && (end == 7 || version.Item1 < end));
-                Assert.Equal(
-                    expected.OrderBy(version => version.Item1).ThenByDescending(version => version.Item2).Select(version => (version.Item1, version.Item2)),
-                    rows.Select(row => ((int)row.Key.Span[0], row.Version.Timestamp.Value)));
+                    var rows = new List<MvccRow>();
+                    store.Changes(
+                        [(byte)start],
+                        [(byte)end],
+                        hasEnd: end < 7,
+                        new(after),
+                        new(upTo),
+                        int.MaxValue,
+                        rows
+                    );
+                    var expected = applied
+                        .Distinct()
+                        .Where(IsIn)
+                        .Where(version => version.Item1 >= start && (end == 7 || version.Item1 < end));
+                    Assert.Equal(
+                        expected
+                            .OrderBy(version => version.Item1)
+                            .ThenByDescending(version => version.Item2)
+                            .Select(version => (version.Item1, version.Item2)),
+                        rows.Select(row => ((int)row.Key.Span[0], row.Version.Timestamp.Value))
+                    );
 
-                var versions = new List<MvccVersion>();
-                store.ChangesOf([(byte)start], new(after), new(upTo), 3, versions);
-                Assert.Equal(
-                    applied.Distinct().Where(IsIn).Where(version => version.Item1 == start).Select(version => version.Item2).OrderDescending().Take(3),
-                    versions.Select(version => version.Timestamp.Value));
-            });
+                    var versions = new List<MvccVersion>();
+                    store.ChangesOf([(byte)start], new(after), new(upTo), 3, versions);
+                    Assert.Equal(
+                        applied
+                            .Distinct()
+                            .Where(IsIn)
+                            .Where(version => version.Item1 == start)
+                            .Select(version => version.Item2)
+                            .OrderDescending()
+                            .Take(3),
+                        versions.Select(version => version.Timestamp.Value)
+                    );
+                }
+            );
 
     [Fact]
     public void Nothing_below_the_threshold_is_answered()
@@ -119,8 +150,12 @@ public sealed class MvccStoreTests
     public void Bounds_of_a_version_are_checked()
     {
         var store = new MvccStore();
-        Assert.Throws<ArgumentException>(() => store.Apply(new byte[MvccLimits.MaxKeyBytes + 1], new(1), false, default, []));
-        Assert.Throws<ArgumentException>(() => store.Apply(Key, new(1), false, default, new byte[MvccLimits.MaxValueBytes + 1]));
+        Assert.Throws<ArgumentException>(() =>
+            store.Apply(new byte[MvccLimits.MaxKeyBytes + 1], new(1), false, default, [])
+        );
+        Assert.Throws<ArgumentException>(() =>
+            store.Apply(Key, new(1), false, default, new byte[MvccLimits.MaxValueBytes + 1])
+        );
         Assert.Throws<ArgumentException>(() => store.Apply(Key, Timestamp.Zero, false, default, []));
         Assert.Throws<ArgumentException>(() => store.Apply(Key, Timestamp.Max, false, default, []));
         Assert.Throws<ArgumentException>(() => store.Apply(Key, new(1), true, new(5), []));
@@ -131,8 +166,18 @@ public sealed class MvccStoreTests
     public void The_largest_keys_and_values_survive_collection_and_a_checkpoint()
     {
         var replica = new Replica();
-        var keys = Enumerable.Range(0, 3).Select(index => Enumerable.Repeat((byte)index, MvccLimits.MaxKeyBytes).ToArray()).ToArray();
-        var lengths = new[] { SlabPages.OwnArrayBytes - 1, SlabPages.OwnArrayBytes, SlabPages.MaxPageBytes, 1024 * 1024 + 1, MvccLimits.MaxValueBytes };
+        var keys = Enumerable
+            .Range(0, 3)
+            .Select(index => Enumerable.Repeat((byte)index, MvccLimits.MaxKeyBytes).ToArray())
+            .ToArray();
+        var lengths = new[]
+        {
+            SlabPages.OwnArrayBytes - 1,
+            SlabPages.OwnArrayBytes,
+            SlabPages.MaxPageBytes,
+            1024 * 1024 + 1,
+            MvccLimits.MaxValueBytes,
+        };
         var timestamp = 0UL;
         foreach (var length in lengths)
         {
@@ -185,7 +230,11 @@ public sealed class MvccStoreTests
         var split = store.SplitKeyNearMiddle();
         var rows = new List<MvccRow>();
         store.Scan([], split, hasEnd: true, new(1), 1000, int.MaxValue, false, false, rows);
-        Assert.InRange(rows.Sum(row => row.Key.Length + row.Version.Value.Length), store.PayloadBytes * 0.49, store.PayloadBytes * 0.51);
+        Assert.InRange(
+            rows.Sum(row => row.Key.Length + row.Version.Value.Length),
+            store.PayloadBytes * 0.49,
+            store.PayloadBytes * 0.51
+        );
 
         Put(store, Encode(5000), 1, new string('x', 1_000_000));
         Assert.Equal(Encode(5000), store.SplitKeyNearMiddle());
@@ -198,7 +247,8 @@ public sealed class MvccStoreTests
     private static void Put(MvccStore store, byte[] key, ulong timestamp, string value) =>
         Assert.True(store.Apply(key, new(timestamp), tombstone: false, default, Encoding.UTF8.GetBytes(value)));
 
-    private static bool Delete(MvccStore store, byte[] key, ulong timestamp) => store.Apply(key, new(timestamp), tombstone: true, default, []);
+    private static bool Delete(MvccStore store, byte[] key, ulong timestamp) =>
+        store.Apply(key, new(timestamp), tombstone: true, default, []);
 
     private static string? Get(MvccStore store, byte[] key, ulong at) =>
         store.TryGet(key, new(at), out var version) ? Encoding.UTF8.GetString(version.Value.Span) : null;

@@ -6,8 +6,8 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Mvcc;
 
 /// <summary>
-/// What the owner of a store does, in small: a log of versions and thresholds, fuzzy checkpoints, crashes and recovery; beside
-/// it the model, which forgets nothing.
+/// What the owner of a store does, in small: a log of versions and thresholds, fuzzy checkpoints, crashes and recovery;
+/// beside it the model, which forgets nothing.
 /// </summary>
 internal sealed class Replica
 {
@@ -48,9 +48,7 @@ internal sealed class Replica
 
     public void CollectAll()
     {
-        while (!Store.CollectSlice(100).PassComplete)
-        {
-        }
+        while (!Store.CollectSlice(100).PassComplete) { }
     }
 
     public void BeginCheckpoint() => _writing = (_log.Count, [], Store.BeginCheckpoint());
@@ -77,7 +75,9 @@ internal sealed class Replica
         _writing = null;
     }
 
-    /// <summary>Loses the memory; recovers from the newest checkpoint and the log, collecting now and then meanwhile.</summary>
+    /// <summary>
+    /// Loses the memory; recovers from the newest checkpoint and the log, collecting now and then meanwhile.
+    /// </summary>
     public void Crash(int collectEvery)
     {
         _writing = null;
@@ -113,12 +113,14 @@ internal sealed class Replica
             Assert.True(held.Span.SequenceEqual(expected));
     }
 
-    private bool Apply(byte[] key, ModelVersion version) => Store.Apply(
-        key,
-        new Timestamp(version.Timestamp),
-        version.IsTombstone,
-        new Timestamp(version.ExpiresAt),
-        version.Value);
+    private bool Apply(byte[] key, ModelVersion version) =>
+        Store.Apply(
+            key,
+            new Timestamp(version.Timestamp),
+            version.IsTombstone,
+            new Timestamp(version.ExpiresAt),
+            version.Value
+        );
 
     private sealed record LogRecord(byte[] Key, ModelVersion? Version, ulong Threshold);
 }

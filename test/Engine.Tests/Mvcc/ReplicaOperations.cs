@@ -40,15 +40,14 @@ internal static class ReplicaOperations
         (1, Gen.Const(StepKind.BeginCheckpoint)),
         (5, Gen.Const(StepKind.WriteBlock)),
         (1, Gen.Const(StepKind.Crash)),
-        (4, Gen.Const(StepKind.Read)));
+        (4, Gen.Const(StepKind.Read))
+    );
 
     /// <summary>Steps over at most this many keys.</summary>
-    public static Gen<Step[]> Steps(int keys, int minCount, int maxCount) => Gen.Select(
-        Kinds,
-        Gen.Int[0, keys - 1],
-        Gen.Int[0, TimeWindow - 1],
-        Gen.Int[0, 99],
-        (kind, key, time, size) => new Step(kind, key, time, size)).Array[minCount, maxCount];
+    public static Gen<Step[]> Steps(int keys, int minCount, int maxCount) =>
+        Gen.Select(Kinds, Gen.Int[0, keys - 1], Gen.Int[0, TimeWindow - 1], Gen.Int[0, 99], (kind, key, time, size) =>
+            new Step(kind, key, time, size)
+        ).Array[minCount, maxCount];
 
     /// <summary>Carries out the steps; the replica equals the model at every read and at the end.</summary>
     public static Replica Run(Step[] steps, byte[][] keys)
@@ -109,7 +108,14 @@ internal static class ReplicaOperations
 
     private static byte[] Value(Step step, ulong timestamp)
     {
-        var length = step.Size switch { < 10 => 0, < 80 => step.Size, < 98 => step.Size * 20, 98 => 17_000, _ => 40_000 };
+        var length = step.Size switch
+        {
+            < 10 => 0,
+            < 80 => step.Size,
+            < 98 => step.Size * 20,
+            98 => 17_000,
+            _ => 40_000,
+        };
         var value = new byte[length];
         value.AsSpan().Fill((byte)(timestamp * 31 + (ulong)step.Key));
         return value;
@@ -123,8 +129,27 @@ internal static class ReplicaOperations
             var at = replica.Model.GcThreshold + (ulong)offset;
             StoreComparison.AssertSameKeys(replica.Model, replica.Store, keys, at);
             foreach (var reverse in (bool[])[false, true])
-                StoreComparison.AssertSameScan(replica.Model, replica.Store, [], null, at, reverse, keysOnly: false, 1000, int.MaxValue);
-            StoreComparison.AssertSameChanges(replica.Model, replica.Store, [], null, at, ulong.MaxValue - 1, 1000, int.MaxValue);
+                StoreComparison.AssertSameScan(
+                    replica.Model,
+                    replica.Store,
+                    [],
+                    null,
+                    at,
+                    reverse,
+                    keysOnly: false,
+                    1000,
+                    int.MaxValue
+                );
+            StoreComparison.AssertSameChanges(
+                replica.Model,
+                replica.Store,
+                [],
+                null,
+                at,
+                ulong.MaxValue - 1,
+                1000,
+                int.MaxValue
+            );
         }
     }
 
@@ -134,11 +159,29 @@ internal static class ReplicaOperations
         var start = keys[step.Key];
         var end = step.Size % 3 == 0 ? null : keys[(step.Key + step.Size) % keys.Length];
         foreach (var reverse in (bool[])[false, true])
-            StoreComparison.AssertSameScan(replica.Model, replica.Store, start, end, at, reverse, step.Size % 2 == 0, 1 + step.Size, 1 + (step.Time * 20));
+            StoreComparison.AssertSameScan(
+                replica.Model,
+                replica.Store,
+                start,
+                end,
+                at,
+                reverse,
+                step.Size % 2 == 0,
+                1 + step.Size,
+                1 + (step.Time * 20)
+            );
 
         // Larger answers of larger stores: each is a walk.
         var room = 1 + (replica.Records / 100);
         StoreComparison.AssertSameChanges(
-            replica.Model, replica.Store, start, end, replica.Model.GcThreshold + ((ulong)step.Time / 4), at + (ulong)step.Size, room * (1 + step.Size), room * (1 + (step.Time * 20)));
+            replica.Model,
+            replica.Store,
+            start,
+            end,
+            replica.Model.GcThreshold + ((ulong)step.Time / 4),
+            at + (ulong)step.Size,
+            room * (1 + step.Size),
+            room * (1 + (step.Time * 20))
+        );
     }
 }

@@ -42,7 +42,8 @@ internal static class StoreComparison
         bool reverse,
         bool keysOnly,
         int limit,
-        int maxBytes)
+        int maxBytes
+    )
     {
         var expected = model.Scan(start, end, at, reverse);
         var rows = ScanAll(store, start, end, at, reverse, keysOnly, limit, maxBytes);
@@ -55,20 +56,55 @@ internal static class StoreComparison
         }
     }
 
-    /// <summary>The changes of an interval, answer after answer within the given bounds: by a walk, and from what is remembered where that is complete.</summary>
-    public static void AssertSameChanges(FullHistoryModel model, MvccStore store, byte[] start, byte[]? end, ulong after, ulong upTo, int maxChanges, int maxBytes)
+    /// <summary>
+    /// The changes of an interval, answer after answer within the given bounds: by a walk, and from what is remembered
+    /// where that is complete.
+    /// </summary>
+    public static void AssertSameChanges(
+        FullHistoryModel model,
+        MvccStore store,
+        byte[] start,
+        byte[]? end,
+        ulong after,
+        ulong upTo,
+        int maxChanges,
+        int maxBytes
+    )
     {
         var expected = model.Changes(start, end, after, upTo);
-        AssertSameChanges(expected, ReadChanges(new(after), new(upTo), maxChanges, maxBytes, selection => Walk(store, start, end, selection)));
-        if (new ChangeSelection(new(after), new(upTo), 1, 1, null) is var probe && store.TryRecentChanges(start, end, end is not null, probe))
+        AssertSameChanges(
+            expected,
+            ReadChanges(new(after), new(upTo), maxChanges, maxBytes, selection => Walk(store, start, end, selection))
+        );
+        if (
+            new ChangeSelection(new(after), new(upTo), 1, 1, null) is var probe
+            && store.TryRecentChanges(start, end, end is not null, probe)
+        )
         {
-            Assert.Equal(expected.Count > 0, store.MayHaveRecentChange(start, end, end is not null, new(after), new(upTo), filter: null));
-            AssertSameChanges(expected, ReadChanges(new(after), new(upTo), maxChanges, maxBytes, selection => Assert.True(store.TryRecentChanges(start, end, end is not null, selection))));
+            Assert.Equal(
+                expected.Count > 0,
+                store.MayHaveRecentChange(start, end, end is not null, new(after), new(upTo), filter: null)
+            );
+            AssertSameChanges(
+                expected,
+                ReadChanges(new(after), new(upTo), maxChanges, maxBytes, selection =>
+                    Assert.True(store.TryRecentChanges(start, end, end is not null, selection))
+                )
+            );
         }
     }
 
-    /// <summary>One answer after the other until nothing is left; none splits a timestamp, and only a single one passes the bounds.</summary>
-    private static List<MvccChange> ReadChanges(Timestamp after, Timestamp upTo, int maxChanges, int maxBytes, Action<ChangeSelection> select)
+    /// <summary>
+    /// One answer after the other until nothing is left; none splits a timestamp, and only a single one passes the
+    /// bounds.
+    /// </summary>
+    private static List<MvccChange> ReadChanges(
+        Timestamp after,
+        Timestamp upTo,
+        int maxChanges,
+        int maxBytes,
+        Action<ChangeSelection> select
+    )
     {
         var all = new List<MvccChange>();
         while (after < upTo)
@@ -78,8 +114,13 @@ internal static class StoreComparison
             var changes = selection.ToList();
             Assert.Equal(selection.Count, changes.Count);
             if (changes.Select(change => change.Version.Timestamp).Distinct().Count() > 1)
-                Assert.True(changes.Count <= maxChanges && changes.Sum(change => (long)change.Bytes) <= maxBytes, "only one commit may pass the bounds");
-            Assert.All(changes, change => Assert.True(change.Version.Timestamp > after && change.Version.Timestamp <= selection.UpTo));
+                Assert.True(
+                    changes.Count <= maxChanges && changes.Sum(change => (long)change.Bytes) <= maxBytes,
+                    "only one commit may pass the bounds"
+                );
+            Assert.All(changes, change =>
+                Assert.True(change.Version.Timestamp > after && change.Version.Timestamp <= selection.UpTo)
+            );
             all.AddRange(changes);
             Assert.True(selection.UpTo > after, "an answer makes progress");
             after = selection.UpTo;
@@ -90,11 +131,14 @@ internal static class StoreComparison
 
     private static void Walk(MvccStore store, byte[] start, byte[]? end, ChangeSelection selection)
     {
-        for (ChangeCursor? cursor = ChangeCursor.AtStart(start); cursor is { } at;)
+        for (ChangeCursor? cursor = ChangeCursor.AtStart(start); cursor is { } at; )
             cursor = store.Changes(at, end, end is not null, selection);
     }
 
-    private static void AssertSameChanges(List<(byte[] Key, ModelVersion Version, ulong Previous)> expected, List<MvccChange> found)
+    private static void AssertSameChanges(
+        List<(byte[] Key, ModelVersion Version, ulong Previous)> expected,
+        List<MvccChange> found
+    )
     {
         Assert.Equal(expected.Count, found.Count);
         for (var index = 0; index < found.Count; index++)
@@ -106,7 +150,16 @@ internal static class StoreComparison
     }
 
     /// <summary>All rows of an interval, slice after slice, checking the bounds of each.</summary>
-    public static List<MvccRow> ScanAll(MvccStore store, byte[] start, byte[]? end, ulong at, bool reverse, bool keysOnly, int limit, int maxBytes)
+    public static List<MvccRow> ScanAll(
+        MvccStore store,
+        byte[] start,
+        byte[]? end,
+        ulong at,
+        bool reverse,
+        bool keysOnly,
+        int limit,
+        int maxBytes
+    )
     {
         var rows = new List<MvccRow>();
         while (true)
@@ -134,7 +187,8 @@ internal static class StoreComparison
     {
         Assert.Equal(
             (expected.Timestamp, expected.IsTombstone, expected.ExpiresAt),
-            (actual.Timestamp.Value, actual.IsTombstone, actual.ExpiresAt.Value));
+            (actual.Timestamp.Value, actual.IsTombstone, actual.ExpiresAt.Value)
+        );
         Assert.True(actual.Value.Span.SequenceEqual(expected.Value));
     }
 }

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Mvcc;
 
-/// <summary>Checks the structure of a store: order, fences, prefixes, links, shares of keys, live bytes, counters.</summary>
+/// <summary>
+/// Checks the structure of a store: order, fences, prefixes, links, shares of keys, live bytes, counters.
+/// </summary>
 internal sealed class StoreInvariants
 {
     private readonly VersionSlabs _slabs;
@@ -101,7 +103,10 @@ internal sealed class StoreInvariants
                 valueBytes[entry.ValuePage] += entry.StoredValueBytes;
                 if (entry.KeyLength > 0 && (before is not { } n || !n.SharesKeyWith(entry)))
                 {
-                    Assert.True(keyAddresses.Add((entry.KeyPage, entry.KeyOffset)), "sharers of a key are not contiguous");
+                    Assert.True(
+                        keyAddresses.Add((entry.KeyPage, entry.KeyOffset)),
+                        "sharers of a key are not contiguous"
+                    );
                     keyBytes[entry.KeyPage] += entry.KeyLength;
                 }
 
@@ -117,8 +122,23 @@ internal sealed class StoreInvariants
         }
 
         Assert.Equal(
-            (counted.Keys, counted.LiveKeys, counted.Versions, counted.Tombstones, counted.Expiring, counted.PayloadBytes),
-            (_counters.Keys, _counters.LiveKeys, _counters.Versions, _counters.Tombstones, _counters.Expiring, _counters.PayloadBytes));
+            (
+                counted.Keys,
+                counted.LiveKeys,
+                counted.Versions,
+                counted.Tombstones,
+                counted.Expiring,
+                counted.PayloadBytes
+            ),
+            (
+                _counters.Keys,
+                _counters.LiveKeys,
+                _counters.Versions,
+                _counters.Tombstones,
+                _counters.Expiring,
+                _counters.PayloadBytes
+            )
+        );
         AssertLive(keyBytes, _slabs.Keys);
         AssertLive(valueBytes, _slabs.Values);
     }

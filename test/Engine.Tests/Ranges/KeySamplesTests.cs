@@ -35,8 +35,17 @@ public sealed class KeySamplesTests
     {
         var (samples, random) = (new KeySamples(), new Random(1));
         for (var i = 0; i < 20_000; i++)
-            samples.Note(Encoding.UTF8.GetBytes($"k{(random.Next(10) == 0 ? random.Next(900) : 900 + random.Next(100)):000}"));
+            samples.Note(
+                Encoding.UTF8.GetBytes($"k{(random.Next(10) == 0 ? random.Next(900) : 900 + random.Next(100)):000}")
+            );
 
-        Assert.InRange(int.Parse(Encoding.UTF8.GetString(samples.Read()!.Middle.Span)[1..], System.Globalization.CultureInfo.InvariantCulture), 920, 970);
+        Assert.InRange(
+            int.Parse(
+                Encoding.UTF8.GetString(samples.Read()!.Middle.Span)[1..],
+                System.Globalization.CultureInfo.InvariantCulture
+            ),
+            920,
+            970
+        );
     }
 }

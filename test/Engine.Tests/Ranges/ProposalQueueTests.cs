@@ -19,7 +19,15 @@ public sealed class ProposalQueueTests
     {
         _rig.Write(RangeRig.Put("k", "old"));
         var leadership = new Leadership(_rig.Acceptor, _rig.NewOptions());
-        var log = new ReplicatedLog(_rig.Acceptor, new RangeRig.NoPeers(), _rig.Leader.Epoch, _rig.Leader.Candidate, _ => { }, _rig.Time, new Unconcerned());
+        var log = new ReplicatedLog(
+            _rig.Acceptor,
+            new RangeRig.NoPeers(),
+            _rig.Leader.Epoch,
+            _rig.Leader.Candidate,
+            _ => { },
+            _rig.Time,
+            new Unconcerned()
+        );
         leadership.Open(log, _rig.Clock.Now());
         _queue = new ProposalQueue(leadership);
     }
@@ -82,7 +90,10 @@ public sealed class ProposalQueueTests
         foreach (var proposal in _queue.TakeAll(notSent.Lsn, unknown, refused))
             proposal.Complete();
 
-        Assert.Equal([unknown, unknown, refused, refused], new[] { sent.Task, repeated, seen, notSent.Task }.Select(task => task.Answered().Failure));
+        Assert.Equal(
+            [unknown, unknown, refused, refused],
+            new[] { sent.Task, repeated, seen, notSent.Task }.Select(task => task.Answered().Failure)
+        );
         Assert.Equal(old, Newest("k"));
         Assert.False(_queue.HasRecords);
         Assert.Empty(Commit(notSent.Lsn));
@@ -91,7 +102,13 @@ public sealed class ProposalQueueTests
     private Proposal Propose(string key)
     {
         var at = _rig.Clock.Now();
-        return _queue.Propose(RangeRecordType.Write, at, "payload"u8, [RangeRig.Put(key, "new")], new WriteResult { Version = at })!;
+        return _queue.Propose(
+            RangeRecordType.Write,
+            at,
+            "payload"u8,
+            [RangeRig.Put(key, "new")],
+            new WriteResult { Version = at }
+        )!;
     }
 
     private List<Proposal> Commit(Lsn committed)
@@ -108,6 +125,7 @@ public sealed class ProposalQueueTests
     {
         public Action? OnCommitted(Lsn first, Lsn last) => throw new InvalidOperationException("nobody flushes");
 
-        public void OnFailed(Exception exception, Lsn firstNotCommitted, Lsn firstNotSent) => throw new InvalidOperationException("nobody flushes");
+        public void OnFailed(Exception exception, Lsn firstNotCommitted, Lsn firstNotSent) =>
+            throw new InvalidOperationException("nobody flushes");
     }
 }

@@ -18,7 +18,8 @@ public sealed class RangeFailureTests
     {
         var rig = RangeRig.New();
         rig.Write(RangeRig.Put("k", "1"));
-        rig.Disk.Faults = operation => operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
+        rig.Disk.Faults = operation =>
+            operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
 
         var lost = rig.Write(RangeRig.Put("k", "2")).Failure!;
         var after = rig.Write(RangeRig.Put("k", "3")).Failure!;
@@ -35,11 +36,19 @@ public sealed class RangeFailureTests
         var rig = RangeRig.New();
         var leader = rig.NewLeader();
         var starting = leader.StartAsync();
-        rig.Disk.Faults = operation => operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
+        rig.Disk.Faults = operation =>
+            operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
         rig.Flush();
 
         Assert.Equal(Outcome.NotApplied, starting.Answered()!.Outcome);
-        Assert.Equal(Outcome.NotApplied, leader.ReadAsync(new RangeRead("k"u8.ToArray(), Timestamp.Zero, Generation: 1)).AsTask().Answered().Failure!.Outcome);
+        Assert.Equal(
+            Outcome.NotApplied,
+            leader
+                .ReadAsync(new RangeRead("k"u8.ToArray(), Timestamp.Zero, Generation: 1))
+                .AsTask()
+                .Answered()
+                .Failure!.Outcome
+        );
     }
 
     /// <summary>Others would have to wait for a lease that nobody uses.</summary>
@@ -48,7 +57,14 @@ public sealed class RangeFailureTests
     {
         var rig = new ParticipantRig();
         Assert.Null(rig.Prepare(rig.Work(rig.NewId(), rig.Now, RangeRig.Put("k", "1"))).Failure);
-        var leader = new RangeLeader(rig.Range.Acceptor, new RangeRig.NoPeers(), rig.Range.NewOptions() with { Recovery = new FailingRecovery() });
+        var leader = new RangeLeader(
+            rig.Range.Acceptor,
+            new RangeRig.NoPeers(),
+            rig.Range.NewOptions() with
+            {
+                Recovery = new FailingRecovery(),
+            }
+        );
         var starting = leader.StartAsync();
         rig.Range.Flush();
 
@@ -62,7 +78,9 @@ public sealed class RangeFailureTests
     {
         var rig = RangeRig.New();
         var before = rig.Begin(RangeRig.Put("k", "1"));
-        var reading = before.ContinueWith(_ => rig.BeginRead("a"), TaskContinuationOptions.ExecuteSynchronously).Unwrap();
+        var reading = before
+            .ContinueWith(_ => rig.BeginRead("a"), TaskContinuationOptions.ExecuteSynchronously)
+            .Unwrap();
         KeyWrite[] writes = [RangeRig.Put("a", "1"), RangeRig.Put("b", "1")];
         var writing = rig.Begin(writes);
         writes[1] = writes[1] with { ContentType = null! }; // as damaged memory would
@@ -112,44 +130,50 @@ public sealed class RangeFailureTests
         Assert.Equal(ErrorCode.Unavailable, second!.Answered().Failure!.Code);
     }
 
-    /// <summary>Power is lost at any operation of any workload: what was answered is there, and nothing is half there.</summary>
+    /// <summary>
+    /// Power is lost at any operation of any workload: what was answered is there, and nothing is half there.
+    /// </summary>
     [Fact]
     public void After_a_power_loss_everything_answered_is_there() =>
-        Gen.Select(Gen.Int[0, 9].Array[1, 60], Gen.Int[1, 400], Gen.Int).Sample((keys, crashAfter, seed) =>
-        {
-            var rig = RangeRig.New();
-            var stopAt = rig.Disk.Operations + crashAfter;
-            rig.Disk.Faults = operation => operation.Index >= stopAt ? DiskFault.Crash : DiskFault.None;
-            var acknowledged = new Dictionary<string, (string Value, Timestamp Version)>();
-            var attempted = new Dictionary<string, HashSet<string>>();
-            for (var i = 0; i < keys.Length && !rig.Disk.Crashed; i++)
-            {
-                var (a, b, value) = ($"a{keys[i]}", $"b{keys[i]}", $"v{i}");
-                foreach (var key in new[] { a, b })
+        Gen.Select(Gen.Int[0, 9].Array[1, 60], Gen.Int[1, 400], Gen.Int)
+            .Sample(
+                (keys, crashAfter, seed) =>
                 {
-                    if (!attempted.TryGetValue(key, out var values))
-                        attempted[key] = values = [];
-                    values.Add(value);
-                }
+                    var rig = RangeRig.New();
+                    var stopAt = rig.Disk.Operations + crashAfter;
+                    rig.Disk.Faults = operation => operation.Index >= stopAt ? DiskFault.Crash : DiskFault.None;
+                    var acknowledged = new Dictionary<string, (string Value, Timestamp Version)>();
+                    var attempted = new Dictionary<string, HashSet<string>>();
+                    for (var i = 0; i < keys.Length && !rig.Disk.Crashed; i++)
+                    {
+                        var (a, b, value) = ($"a{keys[i]}", $"b{keys[i]}", $"v{i}");
+                        foreach (var key in new[] { a, b })
+                        {
+                            if (!attempted.TryGetValue(key, out var values))
+                                attempted[key] = values = [];
+                            values.Add(value);
+                        }
 
-                var result = rig.Write(RangeRig.Put(a, value), RangeRig.Put(b, value));
-                if (result.Failure is null)
-                    acknowledged[a] = acknowledged[b] = (value, result.Version);
-                if (i % 10 == 9 && !rig.Disk.Crashed)
-                    TryCheckpoint(rig);
-            }
+                        var result = rig.Write(RangeRig.Put(a, value), RangeRig.Put(b, value));
+                        if (result.Failure is null)
+                            acknowledged[a] = acknowledged[b] = (value, result.Version);
+                        if (i % 10 == 9 && !rig.Disk.Crashed)
+                            TryCheckpoint(rig);
+                    }
 
-            var after = rig.Restart(rig.Disk.AfterPowerLoss(CrashOutcome.Random(seed)));
-            Assert.Null(after.StartFailure);
-            foreach (var (key, (value, version)) in acknowledged)
-            {
-                Assert.Equal(value, after.Read(key, version));
-                Assert.Contains(after.Read(key)!, attempted[key]);
-            }
+                    var after = rig.Restart(rig.Disk.AfterPowerLoss(CrashOutcome.Random(seed)));
+                    Assert.Null(after.StartFailure);
+                    foreach (var (key, (value, version)) in acknowledged)
+                    {
+                        Assert.Equal(value, after.Read(key, version));
+                        Assert.Contains(after.Read(key)!, attempted[key]);
+                    }
 
-            for (var i = 0; i < 10; i++)
-                Assert.Equal(after.Read($"a{i}"), after.Read($"b{i}"));
-        }, iter: Effort.Of(60, 300));
+                    for (var i = 0; i < 10; i++)
+                        Assert.Equal(after.Read($"a{i}"), after.Read($"b{i}"));
+                },
+                iter: Effort.Of(60, 300)
+            );
 
     private static void TryCheckpoint(RangeRig rig)
     {
@@ -157,7 +181,10 @@ public sealed class RangeFailureTests
         {
             rig.Replica.Checkpoint(CancellationToken.None);
         }
-        catch (Exception exception) when (rig.Disk.Crashed && exception is SimulatedCrashException or IOException or GrainDb.Engine.Wal.WalBrokenException)
+        catch (Exception exception)
+            when (rig.Disk.Crashed
+                && exception is SimulatedCrashException or IOException or GrainDb.Engine.Wal.WalBrokenException
+            )
         {
             // The machine stopped in the middle of it.
         }
@@ -165,8 +192,14 @@ public sealed class RangeFailureTests
 
     private sealed class FailingRecovery : ITransactionRecovery
     {
-        public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared) => throw new InvalidOperationException("a bug");
+        public void Recover(
+            TransactionId transaction,
+            RangeId[] participants,
+            Timestamp deadline,
+            Timestamp prepared
+        ) => throw new InvalidOperationException("a bug");
 
-        public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) => throw new InvalidOperationException("a bug");
+        public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) =>
+            throw new InvalidOperationException("a bug");
     }
 }

@@ -108,7 +108,10 @@ public sealed class RangeLeaderTests
         rig.Flush();
         var results = await Task.WhenAll(chain);
         Assert.All(results, result => Assert.Null(result.Failure));
-        Assert.Equal(results.OrderBy(result => result.Version).Select(result => result.Version), results.Select(result => result.Version));
+        Assert.Equal(
+            results.OrderBy(result => result.Version).Select(result => result.Version),
+            results.Select(result => result.Version)
+        );
         Assert.True(results[0].Version > version);
         Assert.InRange(rig.Disk.Operations - before, 1, 4);
     }
@@ -135,7 +138,10 @@ public sealed class RangeLeaderTests
         var before = rig.Replica.AppliedLsn;
 
         Assert.Null(rig.Write(RangeRig.Delete("k")).Failure);
-        Assert.Equal(ErrorCode.VersionMismatch, rig.Write(RangeRig.Delete("k", new WriteCondition(ConditionKind.Exists, default))).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.VersionMismatch,
+            rig.Write(RangeRig.Delete("k", new WriteCondition(ConditionKind.Exists, default))).Failure!.Code
+        );
         Assert.Equal(before, rig.Replica.AppliedLsn);
     }
 
@@ -164,21 +170,25 @@ public sealed class RangeLeaderTests
         var raising = rig.Leader.Retention.RaiseThresholdAsync(second);
         rig.Flush();
         Assert.True(raising.IsCompletedSuccessfully);
-        while (!rig.Replica.CollectGarbageSlice(100))
-        {
-        }
+        while (!rig.Replica.CollectGarbageSlice(100)) { }
 
         Assert.Equal(ErrorCode.SnapshotTooOld, rig.BeginRead("k", first).Answered().Failure!.Code);
         Assert.Equal("2", rig.Read("k", second));
         Assert.Equal("2", rig.Restart(rig.Disk.AfterProcessKill()).Read("k"));
-        Assert.Equal(ErrorCode.SnapshotTooOld, rig.Restart(rig.Disk.AfterProcessKill()).BeginRead("k", first).Answered().Failure!.Code);
+        Assert.Equal(
+            ErrorCode.SnapshotTooOld,
+            rig.Restart(rig.Disk.AfterProcessKill()).BeginRead("k", first).Answered().Failure!.Code
+        );
     }
 
     [Fact]
     public void A_full_queue_refuses_and_drops_nothing()
     {
         var rig = RangeRig.New();
-        var accepted = Enumerable.Range(0, RangeRig.Bounds.MaxPendingRecords).Select(i => rig.Begin(RangeRig.Put($"k{i}", "v"))).ToList();
+        var accepted = Enumerable
+            .Range(0, RangeRig.Bounds.MaxPendingRecords)
+            .Select(i => rig.Begin(RangeRig.Put($"k{i}", "v")))
+            .ToList();
 
         var refused = rig.Begin(RangeRig.Put("more", "v")).Answered().Failure!;
 
@@ -228,16 +238,29 @@ public sealed class RangeLeaderTests
             byte[]? resume = null;
             do
             {
-                var page = rig.Leader.ScanAsync(new RangeScan(
-                    reverse ? [] : resume ?? [], reverse ? resume : null, at, 10, reverse, KeysOnly: false, 1 << 20, Filter: null, Generation: 1)).AsTask().Answered();
+                var page = rig
+                    .Leader.ScanAsync(
+                        new RangeScan(
+                            reverse ? [] : resume ?? [],
+                            reverse ? resume : null,
+                            at,
+                            10,
+                            reverse,
+                            KeysOnly: false,
+                            1 << 20,
+                            Filter: null,
+                            Generation: 1
+                        )
+                    )
+                    .AsTask()
+                    .Answered();
                 Assert.Null(page.Failure);
                 Assert.All(page.Items, item => Assert.Equal("old"u8.ToArray(), item.Value.ToArray()));
                 keys.AddRange(page.Items.Select(item => System.Text.Encoding.UTF8.GetString(item.Key.Span)));
                 at = page.ReadTimestamp;
                 resume = page.ResumeKey;
                 rig.Write(RangeRig.Put($"k{keys.Count:D2}x", "new"));
-            }
-            while (resume is not null);
+            } while (resume is not null);
             var expected = Enumerable.Range(0, 25).Select(i => $"k{i:D2}").ToList();
             if (reverse)
                 expected.Reverse();
@@ -274,7 +297,11 @@ public sealed class RangeLeaderTests
             Assert.NotNull(rig.Replica.Checkpoint(CancellationToken.None));
 
             // About three segments a round: those since the older of the two kept checkpoints, and the active one.
-            Assert.InRange(rig.Disk.ListFiles("/range").Count(name => name.StartsWith("wal-", StringComparison.Ordinal)), 1, 10);
+            Assert.InRange(
+                rig.Disk.ListFiles("/range").Count(name => name.StartsWith("wal-", StringComparison.Ordinal)),
+                1,
+                10
+            );
         }
 
         Assert.Equal(new string('x', 500), rig.Restart(rig.Disk.AfterProcessKill()).Read("k39"));
@@ -295,13 +322,19 @@ public sealed class RangeLeaderTests
         Assert.Equal("v", rig.Restart(rig.Disk.AfterProcessKill()).Read("k"));
     }
 
-    /// <summary>The log knows the timestamps of writes only, and here the snapshot lies as far ahead of the wall clock as one may.</summary>
+    /// <summary>
+    /// The log knows the timestamps of writes only, and here the snapshot lies as far ahead of the wall clock as one
+    /// may.
+    /// </summary>
     [Fact]
     public void A_restarted_only_replica_writes_above_what_was_read_before()
     {
         var rig = RangeRig.New();
         rig.Write(RangeRig.Put("k", "1"));
-        var ahead = Timestamp.FromParts(Timestamp.FromTime(rig.Time.GetUtcNow() + rig.Clock.MaxOffset).Milliseconds, ushort.MaxValue);
+        var ahead = Timestamp.FromParts(
+            Timestamp.FromTime(rig.Time.GetUtcNow() + rig.Clock.MaxOffset).Milliseconds,
+            ushort.MaxValue
+        );
         Assert.Equal("1", rig.Read("k", ahead));
 
         var after = rig.Restart(rig.Disk.AfterProcessKill());
@@ -316,8 +349,17 @@ public sealed class RangeLeaderTests
         var rig = RangeRig.New();
 
         Assert.Equal(ErrorCode.InvalidRequest, rig.Write(RangeRig.Put("k", "1"), RangeRig.Put("k", "2")).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, rig.Write(RangeRig.Put("k", "1") with { ContentType = new string('x', 256) }).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            rig.Write(RangeRig.Put("k", "1") with { ContentType = new string('x', 256) }).Failure!.Code
+        );
         Assert.Equal(ErrorCode.KeyTooLarge, rig.Write(RangeRig.Put(new string('k', 4105), "1")).Failure!.Code);
-        Assert.Equal(ErrorCode.RangeMoved, rig.Leader.WriteAsync(new RangeWrite([RangeRig.Put("k", "1")], Generation: 2)).AsTask().Answered().Failure!.Code);
+        Assert.Equal(
+            ErrorCode.RangeMoved,
+            rig.Leader.WriteAsync(new RangeWrite([RangeRig.Put("k", "1")], Generation: 2))
+                .AsTask()
+                .Answered()
+                .Failure!.Code
+        );
     }
 }

@@ -17,8 +17,8 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Ranges;
 
 /// <summary>
-/// One replica and its leader on a simulated disk, in one thread: flushes run when the test says so, so that it decides what is
-/// on its way and what is durable.
+/// One replica and its leader on a simulated disk, in one thread: flushes run when the test says so, so that it decides
+/// what is on its way and what is durable.
 /// </summary>
 internal sealed class RangeRig
 {
@@ -47,26 +47,44 @@ internal sealed class RangeRig
                 Descriptor.Id,
                 Incarnation,
                 Directory,
-                WalOptions.Default with { FirstSegmentBytes = 4096, MaxSegmentBytes = 8192 },
+                WalOptions.Default with
+                {
+                    FirstSegmentBytes = 4096,
+                    MaxSegmentBytes = 8192,
+                },
                 Bounds,
-                new RangeConfiguration([new ReplicaDescriptor("node1", Incarnation)], [])),
+                new RangeConfiguration([new ReplicaDescriptor("node1", Incarnation)], [])
+            ),
             disk,
-            Clock);
-        Acceptor = new ReplicaAcceptor(Replica, ReplicationOptions.Default, time, new LeaseMemory(time, time.GetTimestamp()));
+            Clock
+        );
+        Acceptor = new ReplicaAcceptor(
+            Replica,
+            ReplicationOptions.Default,
+            time,
+            new LeaseMemory(time, time.GetTimestamp())
+        );
         Leader = NewLeader();
         var starting = Leader.StartAsync();
         Flush();
         // After a restart it waits until its clock is past what was read before.
-        for (var waited = TimeSpan.Zero; !starting.IsCompleted && waited < RestartPatience; waited += TimeSpan.FromMilliseconds(1))
+        for (
+            var waited = TimeSpan.Zero;
+            !starting.IsCompleted && waited < RestartPatience;
+            waited += TimeSpan.FromMilliseconds(1)
+        )
         {
             Time.Advance(TimeSpan.FromMilliseconds(1));
             Flush();
         }
 
-        StartFailure = starting.IsCompleted ? starting.Result : throw new InvalidOperationException("the leader does not start");
+        StartFailure = starting.IsCompleted
+            ? starting.Result
+            : throw new InvalidOperationException("the leader does not start");
     }
 
-    public static RangeDescriptor Descriptor { get; } = new(new RangeId(7), "test", [], null, Generation: 1, [new("node1", Incarnation)]);
+    public static RangeDescriptor Descriptor { get; } =
+        new(new RangeId(7), "test", [], null, Generation: 1, [new("node1", Incarnation)]);
 
     public static GroupCommitOptions Bounds { get; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
 
@@ -86,22 +104,25 @@ internal sealed class RangeRig
 
     public Failure? StartFailure { get; }
 
-    public static RangeRig New() => new(new FaultyFileSystem(), new FakeTimeProvider(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)));
+    public static RangeRig New() =>
+        new(new FaultyFileSystem(), new FakeTimeProvider(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)));
 
     /// <summary>Another activation on the same node.</summary>
     public RangeLeader NewLeader() => new(Acceptor, new NoPeers(), NewOptions());
 
     /// <summary>Of another activation on the same node.</summary>
-    public RangeLeaderOptions NewOptions() => new(
-        Descriptor,
-        KeyspacePartitioning.Range,
-        "node1",
-        "local",
-        MaxValueBytes: 1024,
-        new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, ++_nonce]),
-        _flushes.Enqueue,
-        Time,
-        Recovery);
+    public RangeLeaderOptions NewOptions() =>
+        new(
+            Descriptor,
+            KeyspacePartitioning.Range,
+            "node1",
+            "local",
+            MaxValueBytes: 1024,
+            new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, ++_nonce]),
+            _flushes.Enqueue,
+            Time,
+            Recovery
+        );
 
     /// <summary>Time passes, as ticks see it.</summary>
     public void Pass(TimeSpan span)
@@ -121,14 +142,27 @@ internal sealed class RangeRig
             flush();
     }
 
-    public static KeyWrite Put(string key, string value, WriteCondition condition = default, TimeSpan? timeToLive = null) =>
-        new(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(value), "text/plain", condition, timeToLive);
+    public static KeyWrite Put(
+        string key,
+        string value,
+        WriteCondition condition = default,
+        TimeSpan? timeToLive = null
+    ) =>
+        new(
+            Encoding.UTF8.GetBytes(key),
+            WriteKind.Put,
+            Encoding.UTF8.GetBytes(value),
+            "text/plain",
+            condition,
+            timeToLive
+        );
 
     public static KeyWrite Delete(string key, WriteCondition condition = default) =>
         new(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", condition, null);
 
     /// <summary>Starts a write without flushing it.</summary>
-    public Task<WriteResult> Begin(params KeyWrite[] writes) => Leader.WriteAsync(new RangeWrite(writes, Generation: 1)).AsTask();
+    public Task<WriteResult> Begin(params KeyWrite[] writes) =>
+        Leader.WriteAsync(new RangeWrite(writes, Generation: 1)).AsTask();
 
     public WriteResult Write(params KeyWrite[] writes)
     {
@@ -157,13 +191,17 @@ internal sealed class RangeRig
     /// <summary>The only voter never calls anybody.</summary>
     internal sealed class NoPeers : IReplicaTransport
     {
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => throw new InvalidOperationException();
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => throw new InvalidOperationException();
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => throw new InvalidOperationException();
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => throw new InvalidOperationException();
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            throw new InvalidOperationException();
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice) => throw new InvalidOperationException();
     }

@@ -17,7 +17,10 @@ public sealed class WriteAttemptsTests
         ["mismatch"] = WriteResult.Failed(Failure.NotApplied(ErrorCode.VersionMismatch, "another version")),
         ["busy"] = WriteResult.Failed(Failure.NotApplied(ErrorCode.Overloaded, "the queue is full")),
         ["gone"] = WriteResult.Failed(Failure.NotApplied(ErrorCode.KeyspaceNotFound, "no keyspace")),
-        ["unusable"] = WriteResult.Failed(Failure.NotApplied(ErrorCode.InvalidRequest, "forgotten")) with { IsIdUnusable = true },
+        ["unusable"] = WriteResult.Failed(Failure.NotApplied(ErrorCode.InvalidRequest, "forgotten")) with
+        {
+            IsIdUnusable = true,
+        },
     };
 
     [Theory]

@@ -135,15 +135,17 @@ public sealed class BatchRestTests
         var (own, log) = (trio.Replicas["node1"], trio.Replicas["node1"].Replica.Log);
         var before = log.LastLsn;
 
-        own.Append(new AppendRequest
-        {
-            Replica = own.Id,
-            Epoch = new Epoch(leader.Epoch.Value + 1),
-            Leader = new Candidate("node2", Guid.NewGuid()),
-            PrevLsn = log.LastLsn,
-            PrevEpoch = log.LastEpoch,
-            Clock = trio.Replicas["node2"].Replica.Clock.Now(),
-        });
+        own.Append(
+            new AppendRequest
+            {
+                Replica = own.Id,
+                Epoch = new Epoch(leader.Epoch.Value + 1),
+                Leader = new Candidate("node2", Guid.NewGuid()),
+                PrevLsn = log.LastLsn,
+                PrevEpoch = log.LastEpoch,
+                Clock = trio.Replicas["node2"].Replica.Clock.Now(),
+            }
+        );
         trio.Time.Advance(ReplicationOptions.Default.LongestBatchRest);
         trio.Work();
 
@@ -159,7 +161,9 @@ public sealed class BatchRestTests
         return waiting;
     }
 
-    private static (ReplicaTrio Trio, RangeLeader Leader, List<Task<WriteResult>> Behind) Waiting(ReplicationOptions options)
+    private static (ReplicaTrio Trio, RangeLeader Leader, List<Task<WriteResult>> Behind) Waiting(
+        ReplicationOptions options
+    )
     {
         var trio = new ReplicaTrio(options);
         var leader = trio.NewLeader("node1");
@@ -169,7 +173,10 @@ public sealed class BatchRestTests
         trio.Cut("node1", "node3");
         var first = trio.Begin(leader, RangeRig.Put("a", "v"));
         trio.Work();
-        var behind = Enumerable.Range(0, BatchRest.Fewest - 1).Select(i => trio.Begin(leader, RangeRig.Put($"b{i}", "v"))).ToList();
+        var behind = Enumerable
+            .Range(0, BatchRest.Fewest - 1)
+            .Select(i => trio.Begin(leader, RangeRig.Put($"b{i}", "v")))
+            .ToList();
         trio.Pass(50);
         trio.Heal();
         while (!first.IsCompleted)

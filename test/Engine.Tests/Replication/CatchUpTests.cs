@@ -29,7 +29,11 @@ public sealed class CatchUpTests
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused!.Code, refused.Outcome));
         Assert.Equal("node2", slow.SuggestedLeader);
-        Assert.InRange(trio.Time.GetUtcNow() - begun, trio.Options.CampaignTimeout, trio.Options.CampaignTimeout + TimeSpan.FromSeconds(1));
+        Assert.InRange(
+            trio.Time.GetUtcNow() - begun,
+            trio.Options.CampaignTimeout,
+            trio.Options.CampaignTimeout + TimeSpan.FromSeconds(1)
+        );
         Assert.True(trio.Replicas["node3"].Replica.GetFigures().LastLsn > new Lsn(5));
         Assert.Equal(new string('v', 500), Read(trio, Start(trio, "node2"), "k39"));
     }
@@ -81,7 +85,14 @@ public sealed class CatchUpTests
     [Fact]
     public void ASnapshotLeavesDiskAndNetworkToOthers()
     {
-        var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxSnapshotBytesPerSecond = 1_000_000, MaxRetainedBytes = 1, MaxWindowBytes = 1024 });
+        var trio = new ReplicaTrio(
+            ReplicationOptions.Default with
+            {
+                MaxSnapshotBytesPerSecond = 1_000_000,
+                MaxRetainedBytes = 1,
+                MaxWindowBytes = 1024,
+            }
+        );
         var leader = Start(trio, "node1");
         trio.Pass(500);
         trio.Isolate("node3");
@@ -105,13 +116,32 @@ public sealed class CatchUpTests
     [InlineData(700)] // each request alone is not worth a pause
     public void ANewcomerGetsALongLogAtTheRateOfSnapshots(int requestBytes)
     {
-        var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxSnapshotBytesPerSecond = 100_000, MaxAppendBytes = requestBytes, MaxWindowBytes = 1024 });
+        var trio = new ReplicaTrio(
+            ReplicationOptions.Default with
+            {
+                MaxSnapshotBytesPerSecond = 100_000,
+                MaxAppendBytes = requestBytes,
+                MaxWindowBytes = 1024,
+            }
+        );
         var leader = Start(trio, "node1");
-        Assert.Null(trio.Run(leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters[..2], TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken)));
+        Assert.Null(
+            trio.Run(
+                leader.ChangeMembershipAsync(
+                    ReplicaTrio.Configuration.Voters[..2],
+                    TimeSpan.FromSeconds(5),
+                    TestContext.Current.CancellationToken
+                )
+            )
+        );
         for (var n = 0; n < 300; n++)
             Assert.Null(Write(trio, leader, $"k{n}", new string('v', 500)).Failure);
 
-        var joining = leader.ChangeMembershipAsync(ReplicaTrio.Configuration.Voters, TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken);
+        var joining = leader.ChangeMembershipAsync(
+            ReplicaTrio.Configuration.Voters,
+            TimeSpan.FromSeconds(5),
+            TestContext.Current.CancellationToken
+        );
         trio.Pass(1000);
 
         Assert.InRange(leader.BytesSentTo(ReplicaTrio.IdOf("node3").Id), 10_000, 110_000);

@@ -17,14 +17,24 @@ public sealed class DamagedReplicaTests
         Lead(trio, "node1");
         trio.Kill("node3");
         var disk = trio.Disks["node3"];
-        disk.FlipBit(disk.ListFiles("/range").Where(file => file.StartsWith("wal-", StringComparison.Ordinal)).Select(file => $"/range/{file}").First(), 100, 1);
+        disk.FlipBit(
+            disk.ListFiles("/range")
+                .Where(file => file.StartsWith("wal-", StringComparison.Ordinal))
+                .Select(file => $"/range/{file}")
+                .First(),
+            100,
+            1
+        );
         Assert.True(ReplicaFiles.TryDiscardDamaged(ReplicaTrio.OptionsOf("node3"), disk));
         trio.Open("node3");
         trio.Heal();
         trio.Isolate("node2"); // the leader finds no quorum without the replica that may have forgotten something
         trio.Pass(1000);
         Assert.True(trio.Replicas["node3"].IsRecovering);
-        Assert.Equal(trio.Replicas["node1"].Replica.GetFigures().LastLsn, trio.Replicas["node3"].Replica.GetFigures().LastLsn);
+        Assert.Equal(
+            trio.Replicas["node1"].Replica.GetFigures().LastLsn,
+            trio.Replicas["node3"].Replica.GetFigures().LastLsn
+        );
         Assert.NotEmpty(Aside(disk));
 
         trio.Heal();
@@ -44,7 +54,8 @@ public sealed class DamagedReplicaTests
         trio.Pass(500);
         string[] failing = ["node2", "node3"];
         foreach (var node in failing)
-            trio.Disks[node].Faults = operation => operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
+            trio.Disks[node].Faults = operation =>
+                operation.Kind == DiskOperationKind.SyncFile ? DiskFault.InputOutput : DiskFault.None;
         var undecided = trio.Begin(leader, RangeRig.Put("k", "w"));
         trio.Pass(1500);
         Assert.False(undecided.IsCompleted);
@@ -74,7 +85,11 @@ public sealed class DamagedReplicaTests
 
         Assert.Null(trio.Run(trio.NewLeader("node2").StartAsync()));
 
-        Assert.InRange(trio.Time.GetUtcNow() - begun, trio.Options.LeaseDuration - trio.Options.HeartbeatInterval, trio.Options.CampaignTimeout);
+        Assert.InRange(
+            trio.Time.GetUtcNow() - begun,
+            trio.Options.LeaseDuration - trio.Options.HeartbeatInterval,
+            trio.Options.CampaignTimeout
+        );
     }
 
     [Fact]
@@ -156,11 +171,17 @@ public sealed class DamagedReplicaTests
 
     private static void FlipInLastFrame(FaultyFileSystem disk)
     {
-        var file = "/range/" + disk.ListFiles("/range").Where(name => name.StartsWith("wal-", StringComparison.Ordinal)).Order(StringComparer.Ordinal).Last();
+        var file =
+            "/range/"
+            + disk.ListFiles("/range")
+                .Where(name => name.StartsWith("wal-", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal)
+                .Last();
         disk.FlipBit(file, disk.ReadAll(file).AsSpan().LastIndexOfAnyExcept((byte)0), 1);
     }
 
-    private static IEnumerable<string> Aside(FaultyFileSystem disk) => disk.ListFiles("/range").Where(file => file.StartsWith("aside-", StringComparison.Ordinal));
+    private static IEnumerable<string> Aside(FaultyFileSystem disk) =>
+        disk.ListFiles("/range").Where(file => file.StartsWith("aside-", StringComparison.Ordinal));
 
     private static RangeLeader Lead(ReplicaTrio trio, string node)
     {

@@ -22,7 +22,11 @@ public sealed class LogMergerTests : IDisposable
         var disk = new FaultyFileSystem();
         disk.CreateDirectory("/range");
         disk.SyncDirectory("/");
-        _replica = RangeReplica.Open(ReplicaTrio.OptionsOf("node1"), disk, new HybridLogicalClock(new FakeTimeProvider(), HybridLogicalClock.DefaultMaxOffset));
+        _replica = RangeReplica.Open(
+            ReplicaTrio.OptionsOf("node1"),
+            disk,
+            new HybridLogicalClock(new FakeTimeProvider(), HybridLogicalClock.DefaultMaxOffset)
+        );
         _applier = new LogApplier(_replica, ReplicationOptions.Default);
         _merger = new LogMerger(_replica, _applier);
     }

@@ -8,7 +8,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 
-/// <summary>A replica whose promise is gone, or an older one, while its log is sound: it promised something to somebody, and must not take part as if it had not.</summary>
+/// <summary>
+/// A replica whose promise is gone, or an older one, while its log is sound: it promised something to somebody, and
+/// must not take part as if it had not.
+/// </summary>
 public sealed class LostPromiseTests
 {
     private static readonly string[] Slots = ["/range/hard-state-a", "/range/hard-state-b"];
@@ -53,13 +56,21 @@ public sealed class LostPromiseTests
     {
         var disk = trio.Disks["node3"];
         var files = disk.ListFiles("/range");
-        Assert.Contains("the last promise is lost", Assert.Throws<WalCorruptionException>(() => Open(disk, trio)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "the last promise is lost",
+            Assert.Throws<WalCorruptionException>(() => Open(disk, trio)).Message,
+            StringComparison.Ordinal
+        );
         Assert.False(ReplicaFiles.TryDiscardDamaged(ReplicaTrio.OptionsOf("node3"), disk));
         Assert.Equal(files, disk.ListFiles("/range"));
     }
 
     private static RangeReplica Open(FaultyFileSystem disk, ReplicaTrio trio) =>
-        RangeReplica.OpenUnloaded(ReplicaTrio.OptionsOf("node3"), disk, new HybridLogicalClock(trio.Time, HybridLogicalClock.DefaultMaxOffset));
+        RangeReplica.OpenUnloaded(
+            ReplicaTrio.OptionsOf("node3"),
+            disk,
+            new HybridLogicalClock(trio.Time, HybridLogicalClock.DefaultMaxOffset)
+        );
 
     /// <summary>node3 took records of two leaders, and was killed.</summary>
     /// <param name="older">Its hard states under the first one.</param>

@@ -43,7 +43,11 @@ public sealed class ReaderTests
         _trio.Pass(3000);
 
         Assert.Equal(ErrorCode.Unavailable, Read(TimeSpan.FromSeconds(3)).Failure?.Code);
-        Assert.InRange(Read(TimeSpan.FromSeconds(5)).Staleness!.Value, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(5));
+        Assert.InRange(
+            Read(TimeSpan.FromSeconds(5)).Staleness!.Value,
+            TimeSpan.FromSeconds(3),
+            TimeSpan.FromSeconds(5)
+        );
         Assert.Equal(ReaderState.Behind, _leader.StateOf(_reader.Id));
     }
 
@@ -60,7 +64,11 @@ public sealed class ReaderTests
         Assert.False(writing.IsCompleted);
         Assert.False(_leader.HasLease);
         Assert.Null(_leader.FindCaughtUp());
-        Assert.Contains("does not vote", _trio.Run(_trio.NewLeader(Far).StartAsync())?.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "does not vote",
+            _trio.Run(_trio.NewLeader(Far).StartAsync())?.Detail,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -79,7 +87,10 @@ public sealed class ReaderTests
         Assert.Equal(ReplicaReply.Timeout, _trio.Run(regions).Replicas.Single(vote => vote.Node == Far).Reply);
 
         _trio.Heal();
-        Assert.Equal(ReplicaReply.Ok, _trio.Run(Begin(WriteLevel.Regions), milliseconds: 1000).Replicas.Single(vote => vote.Node == Far).Reply);
+        Assert.Equal(
+            ReplicaReply.Ok,
+            _trio.Run(Begin(WriteLevel.Regions), milliseconds: 1000).Replicas.Single(vote => vote.Node == Far).Reply
+        );
     }
 
     [Fact]
@@ -89,7 +100,15 @@ public sealed class ReaderTests
         _trio.Pass(1000);
         var copied = _leader.BytesSentTo(_reader.Id);
 
-        Assert.Null(_trio.Run(_leader.ChangeMembershipAsync([.. ReplicaTrio.Configuration.Voters[..2], _reader], TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken)));
+        Assert.Null(
+            _trio.Run(
+                _leader.ChangeMembershipAsync(
+                    [.. ReplicaTrio.Configuration.Voters[..2], _reader],
+                    TimeSpan.FromSeconds(1),
+                    TestContext.Current.CancellationToken
+                )
+            )
+        );
         _leader.SetReaders([]);
         _trio.Isolate("node2");
 
@@ -115,7 +134,9 @@ public sealed class ReaderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void With_its_hint_a_reader_that_restarts_alone_serves_what_it_served_and_no_record_that_was_not_committed(bool hasCheckpoint)
+    public void With_its_hint_a_reader_that_restarts_alone_serves_what_it_served_and_no_record_that_was_not_committed(
+        bool hasCheckpoint
+    )
     {
         Write("v");
         _trio.Pass(1000);
@@ -170,8 +191,22 @@ public sealed class ReaderTests
     private void Write(string value) => Assert.Null(_trio.Run(_trio.Begin(_leader, RangeRig.Put("k", value))).Failure);
 
     private Task<WriteResult> Begin(WriteLevel level) =>
-        _leader.WriteAsync(new RangeWrite([RangeRig.Put("k", "v")], _range.Generation) { Level = level, Regions = 2, Patience = TimeSpan.FromSeconds(2) }).AsTask();
+        _leader
+            .WriteAsync(
+                new RangeWrite([RangeRig.Put("k", "v")], _range.Generation)
+                {
+                    Level = level,
+                    Regions = 2,
+                    Patience = TimeSpan.FromSeconds(2),
+                }
+            )
+            .AsTask();
 
-    private ReadResult Read(TimeSpan staleness) => new FollowerReader(_trio.Replicas[Far], _range, KeyspacePartitioning.Range, Far, "us")
-        .Read(new RangeRead("k"u8.ToArray(), default, _range.Generation) { Consistency = new(ReadLevel.Bounded, staleness, default, LocalOnly: true) });
+    private ReadResult Read(TimeSpan staleness) =>
+        new FollowerReader(_trio.Replicas[Far], _range, KeyspacePartitioning.Range, Far, "us").Read(
+            new RangeRead("k"u8.ToArray(), default, _range.Generation)
+            {
+                Consistency = new(ReadLevel.Bounded, staleness, default, LocalOnly: true),
+            }
+        );
 }

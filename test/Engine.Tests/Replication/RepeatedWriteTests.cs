@@ -17,7 +17,13 @@ public sealed class RepeatedWriteTests
 {
     private static readonly WriteCondition Absent = new(ConditionKind.NotExists, default);
 
-    private readonly ReplicaTrio _trio = new(ReplicationOptions.Default with { MaxRetainedBytes = 1, MaxWindowBytes = 1024 });
+    private readonly ReplicaTrio _trio = new(
+        ReplicationOptions.Default with
+        {
+            MaxRetainedBytes = 1,
+            MaxWindowBytes = 1024,
+        }
+    );
     private RangeLeader _leader;
 
     public RepeatedWriteTests() => _leader = Lead("node1");
@@ -32,7 +38,10 @@ public sealed class RepeatedWriteTests
 
         var repeated = Repeat(request);
 
-        Assert.Equal((null, first.Version, true, false), (repeated.Failure, repeated.Version, repeated.Existed, repeated.IsRepeated));
+        Assert.Equal(
+            (null, first.Version, true, false),
+            (repeated.Failure, repeated.Version, repeated.Existed, repeated.IsRepeated)
+        );
         Assert.Equal(first.Version, VersionOf("k"));
     }
 
@@ -74,7 +83,9 @@ public sealed class RepeatedWriteTests
         Write(RangeRig.Delete("k"));
         Replace("node1", by: "node2");
 
-        Assert.All([Send(request), Repeat(request)], late => Assert.Equal((ErrorCode.VersionMismatch, inTheWay), (late.Failure!.Code, late.Failure.CurrentVersion)));
+        Assert.All([Send(request), Repeat(request)], late =>
+            Assert.Equal((ErrorCode.VersionMismatch, inTheWay), (late.Failure!.Code, late.Failure.CurrentVersion))
+        );
         Assert.True(VersionOf("k").IsZero);
     }
 
@@ -93,7 +104,10 @@ public sealed class RepeatedWriteTests
     public void ARefusedRepetitionWithAnIdempotencyKeyBarsItsFirstAttemptToo()
     {
         Write(RangeRig.Put("k", "in the way"));
-        var request = NewRequest(RangeRig.Put("k", "v", Absent)) with { Idempotency = new IdempotencyStamp("key", 1, default) };
+        var request = NewRequest(RangeRig.Put("k", "v", Absent)) with
+        {
+            Idempotency = new IdempotencyStamp("key", 1, default),
+        };
         Assert.NotNull(Repeat(request).Failure);
         Write(RangeRig.Delete("k"));
 
@@ -165,7 +179,14 @@ public sealed class RepeatedWriteTests
     {
         var request = NewRequest(RangeRig.Put("k", "v"));
 
-        Assert.True(Send(request with { Id = request.Id with { Issued = request.Id.Issued.Add(TimeSpan.FromHours(1)) } }).IsIdUnusable);
+        Assert.True(
+            Send(
+                request with
+                {
+                    Id = request.Id with { Issued = request.Id.Issued.Add(TimeSpan.FromHours(1)) },
+                }
+            ).IsIdUnusable
+        );
         Assert.True(VersionOf("k").IsZero);
     }
 
@@ -175,11 +196,17 @@ public sealed class RepeatedWriteTests
         var (memory, start) = (new LoggedWrites(), _leader.Replica.Clock.Now());
         memory.Apply(new LoggedWrite(IdAt(0), start, Existed: false, IsRepetition: true, IsMismatch: false), start);
         for (var i = 1; i <= WriteMemory.MaxCount + 1; i++)
-            memory.Apply(new LoggedWrite(IdAt(i), start, Existed: false, IsRepetition: false, IsMismatch: false), start);
+            memory.Apply(
+                new LoggedWrite(IdAt(i), start, Existed: false, IsRepetition: false, IsMismatch: false),
+                start
+            );
 
         Assert.Equal(WriteMemory.MaxCount + 1, memory.Count);
         Assert.NotNull(memory.Find(IdAt(0), isRepetition: false));
-        Assert.Equal((null, true), (memory.Find(IdAt(1), isRepetition: true), memory.MayHaveForgotten(IdAt(1), isRepetition: true)));
+        Assert.Equal(
+            (null, true),
+            (memory.Find(IdAt(1), isRepetition: true), memory.MayHaveForgotten(IdAt(1), isRepetition: true))
+        );
         Assert.False(memory.MayHaveForgotten(IdAt(1), isRepetition: false));
         Assert.NotNull(memory.Find(IdAt(2), isRepetition: true));
 
@@ -219,14 +246,20 @@ public sealed class RepeatedWriteTests
         Write(RangeRig.Put("n", "40") with { ExpiresAt = expiry });
         var evaluation = new TransactEvaluation(ReplicaTrio.Descriptor, KeyspacePartitioning.Range);
 
-        Assert.NotNull(evaluation.Recall(ReadAndIncrement("n"), _leader.Replica.Store, new Timestamp(expiry.Value - 1)));
+        Assert.NotNull(
+            evaluation.Recall(ReadAndIncrement("n"), _leader.Replica.Store, new Timestamp(expiry.Value - 1))
+        );
         Assert.Null(evaluation.Recall(ReadAndIncrement("n"), _leader.Replica.Store, expiry));
     }
 
     private RangeTransact ReadAndIncrement(string key)
     {
         var (id, write) = (new TransactionId(_leader.Replica.Clock.Now(), 1), RangeRig.Put(key, ""));
-        var request = new TransactRequest { Reads = [new TransactRead("", write.Key, IsScan: false, End: null, Limit: 0)], Writes = [new TransactWrite("", write, Increment: 2)] };
+        var request = new TransactRequest
+        {
+            Reads = [new TransactRead("", write.Key, IsScan: false, End: null, Limit: 0)],
+            Writes = [new TransactWrite("", write, Increment: 2)],
+        };
         return new(request, id, id.Began.Add(TimeSpan.FromSeconds(30)), Generation: 1);
     }
 
@@ -246,7 +279,8 @@ public sealed class RepeatedWriteTests
         _trio.Pass(500);
     }
 
-    private RangeWrite NewRequest(params KeyWrite[] writes) => new(writes, Generation: 1) { Id = new(_leader.Replica.Clock.Now(), Sender: 1) };
+    private RangeWrite NewRequest(params KeyWrite[] writes) =>
+        new(writes, Generation: 1) { Id = new(_leader.Replica.Clock.Now(), Sender: 1) };
 
     private WriteResult Send(RangeWrite request) => _trio.Run(_leader.WriteAsync(request).AsTask());
 

@@ -36,7 +36,11 @@ public sealed class ReplicaDiskTests
     {
         var trio = WithFullDisks(out var leader, out _);
         var second = trio.Begin(leader, RangeRig.Put("first", new string('v', 200)))
-            .ContinueWith(_ => trio.Begin(leader, RangeRig.Put("second", "v")), TaskContinuationOptions.ExecuteSynchronously).Unwrap();
+            .ContinueWith(
+                _ => trio.Begin(leader, RangeRig.Put("second", "v")),
+                TaskContinuationOptions.ExecuteSynchronously
+            )
+            .Unwrap();
         var failure = trio.Run(second).Failure;
         Assert.Equal(ErrorCode.Unavailable, failure?.Code);
         Assert.Contains("disk full", failure?.Detail, StringComparison.Ordinal);
@@ -71,7 +75,8 @@ public sealed class ReplicaDiskTests
             trio.Run(HandOver(leader, $"node{1 + (i % 3)}"));
             leader = Start(trio, $"node{1 + (i % 3)}");
             if (i < 3)
-                Assert.NotNull(Write(trio, leader, "k", new string('v', 900)).Failure); // everybody has met its full disk
+                // Everybody has met its full disk.
+                Assert.NotNull(Write(trio, leader, "k", new string('v', 900)).Failure);
             trio.Pass(1000);
             if (i >= 3)
             {
@@ -100,7 +105,13 @@ public sealed class ReplicaDiskTests
         }
 
         Assert.Equal(new string('v', 200), Read(trio, leader, lastKey));
-        Assert.All(trio.Disks.Values, disk => Assert.InRange(disk.CapacityBytes - disk.UsedBytes, WalOptions.Default.ReservedFreeBytes / 2, WalOptions.Default.ReservedFreeBytes));
+        Assert.All(trio.Disks.Values, disk =>
+            Assert.InRange(
+                disk.CapacityBytes - disk.UsedBytes,
+                WalOptions.Default.ReservedFreeBytes / 2,
+                WalOptions.Default.ReservedFreeBytes
+            )
+        );
     }
 
     [Fact]

@@ -16,8 +16,8 @@ using Microsoft.Extensions.Time.Testing;
 namespace GrainDb.Engine.Tests.Replication;
 
 /// <summary>
-/// Three replicas of one range on simulated disks, in one thread. Messages arrive at once unless a test cuts a link; disk work and time move when
-/// the test says so.
+/// Three replicas of one range on simulated disks, in one thread. Messages arrive at once unless a test cuts a link;
+/// disk work and time move when the test says so.
 /// </summary>
 internal sealed class ReplicaTrio
 {
@@ -32,8 +32,7 @@ internal sealed class ReplicaTrio
     /// <param name="options">Null for the defaults.</param>
     public ReplicaTrio(ReplicationOptions? options = null)
         : this(Descriptor.Id, isUnfilled: false, new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)), options)
-    {
-    }
+    { }
 
     private ReplicaTrio(RangeId range, bool isUnfilled, FakeTimeProvider time, ReplicationOptions? options)
     {
@@ -55,15 +54,22 @@ internal sealed class ReplicaTrio
 
     public Dictionary<string, ReplicaAcceptor> Replicas { get; } = [];
 
-    public static ReplicaDescriptor IdOf(string node) => new(node, new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, (byte)node[^1]]));
+    public static ReplicaDescriptor IdOf(string node) =>
+        new(node, new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, (byte)node[^1]]));
 
-    public static RangeReplicaOptions OptionsOf(string node) => new(
-        Descriptor.Id,
-        IdOf(node).Id,
-        "/range",
-        WalOptions.Default with { FirstSegmentBytes = 4096, MaxSegmentBytes = 8192 },
-        GroupCommitOptions.Default,
-        Configuration);
+    public static RangeReplicaOptions OptionsOf(string node) =>
+        new(
+            Descriptor.Id,
+            IdOf(node).Id,
+            "/range",
+            WalOptions.Default with
+            {
+                FirstSegmentBytes = 4096,
+                MaxSegmentBytes = 8192,
+            },
+            GroupCommitOptions.Default,
+            Configuration
+        );
 
     /// <summary>The replicas of a range that is to be split off this one, on the same nodes.</summary>
     public ReplicaTrio Unfilled(RangeId range) => new(range, isUnfilled: true, Time, Options);
@@ -92,11 +98,21 @@ internal sealed class ReplicaTrio
         OpenInProcess(node);
     }
 
-    private void OpenInProcess(string node) => Replicas[node] = new ReplicaAcceptor(
-        RangeReplica.OpenUnloaded(OptionsOf(node) with { Range = _range, IsUnfilled = _isUnfilled }, Disks[node], new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset)),
-        Options,
-        Time,
-        _leases[node]);
+    private void OpenInProcess(string node) =>
+        Replicas[node] = new ReplicaAcceptor(
+            RangeReplica.OpenUnloaded(
+                OptionsOf(node) with
+                {
+                    Range = _range,
+                    IsUnfilled = _isUnfilled,
+                },
+                Disks[node],
+                new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset)
+            ),
+            Options,
+            Time,
+            _leases[node]
+        );
 
     /// <summary>The node's process ends; nobody reaches it until another one opens what is on its disk.</summary>
     public void Kill(string node)
@@ -155,21 +171,28 @@ internal sealed class ReplicaTrio
     /// <summary>Another activation; it stands when the test starts it.</summary>
     public RangeLeader NewLeader(string node, RangeDescriptor? descriptor = null)
     {
-        var leader = new RangeLeader(Replicas[node], new Links(this, node), new RangeLeaderOptions(
-            descriptor ?? Descriptor,
-            KeyspacePartitioning.Range,
-            node,
-            "local",
-            MaxValueBytes: 1024,
-            new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, ++_nonce]),
-            _work.Enqueue,
-            Time,
-            NoTransactionRecovery.Instance));
+        var leader = new RangeLeader(
+            Replicas[node],
+            new Links(this, node),
+            new RangeLeaderOptions(
+                descriptor ?? Descriptor,
+                KeyspacePartitioning.Range,
+                node,
+                "local",
+                MaxValueBytes: 1024,
+                new Guid(0, 0, 0, [0, 0, 0, 0, 0, 0, 0, ++_nonce]),
+                _work.Enqueue,
+                Time,
+                NoTransactionRecovery.Instance
+            )
+        );
         _leaders.Add(leader);
         return leader;
     }
 
-    /// <summary>Runs all work, and lets time pass in steps of a tick until the task is complete or the time is up.</summary>
+    /// <summary>
+    /// Runs all work, and lets time pass in steps of a tick until the task is complete or the time is up.
+    /// </summary>
     public T Run<T>(Task<T> task, int milliseconds = 5000)
     {
         for (var passed = 0; !task.IsCompleted && passed < milliseconds; passed += 50)
@@ -189,7 +212,8 @@ internal sealed class ReplicaTrio
         }
     }
 
-    public Task<WriteResult> Begin(RangeLeader leader, params KeyWrite[] writes) => leader.WriteAsync(new RangeWrite(writes, leader.Descriptor.Generation)).AsTask();
+    public Task<WriteResult> Begin(RangeLeader leader, params KeyWrite[] writes) =>
+        leader.WriteAsync(new RangeWrite(writes, leader.Descriptor.Generation)).AsTask();
 
     public Task<ReadResult> BeginRead(RangeLeader leader, string key) =>
         leader.ReadAsync(new RangeRead(Encoding.UTF8.GetBytes(key), default, leader.Descriptor.Generation)).AsTask();
@@ -198,7 +222,9 @@ internal sealed class ReplicaTrio
     {
         Appends++;
         LastAppends[replica.Id] = request;
-        var answer = replica.Append(replica == Replicas.GetValueOrDefault(Older ?? "") ? request with { HasForgotten = false } : request);
+        var answer = replica.Append(
+            replica == Replicas.GetValueOrDefault(Older ?? "") ? request with { HasForgotten = false } : request
+        );
         _work.Enqueue(replica.ApplyCommitted);
         return answer;
     }
@@ -212,9 +238,11 @@ internal sealed class ReplicaTrio
 
     private sealed class Links(ReplicaTrio trio, string from) : IReplicaTransport
     {
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => Call(to, replica => replica.Promise(request));
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            Call(to, replica => replica.Promise(request));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => Call(to, replica => trio.Append(replica, request));
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            Call(to, replica => trio.Append(replica, request));
 
         public async Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request)
         {
@@ -223,7 +251,8 @@ internal sealed class ReplicaTrio
             return await Call(to, replica => replica.Fetch(request));
         }
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => Call(to, replica => replica.ReceiveSnapshot(chunk));
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            Call(to, replica => replica.ReceiveSnapshot(chunk));
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice)
         {
@@ -231,7 +260,9 @@ internal sealed class ReplicaTrio
                 trio.Replicas[to.Node].Release(notice);
         }
 
-        /// <summary>A cut link behaves as a call that timed out at once; a cut way back loses the answer only.</summary>
+        /// <summary>
+        /// A cut link behaves as a call that timed out at once; a cut way back loses the answer only.
+        /// </summary>
         private Task<T?> Call<T>(ReplicaDescriptor to, Func<ReplicaAcceptor, T> call)
             where T : class
         {

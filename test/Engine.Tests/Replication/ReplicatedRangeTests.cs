@@ -63,7 +63,10 @@ public sealed class ReplicatedRangeTests
 
         trio.Heal();
         trio.Pass(1000);
-        Assert.Equal(trio.Replicas["node1"].Replica.GetFigures().LastLsn, trio.Replicas["node3"].Replica.GetFigures().LastLsn);
+        Assert.Equal(
+            trio.Replicas["node1"].Replica.GetFigures().LastLsn,
+            trio.Replicas["node3"].Replica.GetFigures().LastLsn
+        );
         Assert.InRange(trio.Disks["node3"].ReadsBegun - reads, 0, ReadsPerAppend * (trio.Appends - appends));
     }
 
@@ -185,12 +188,19 @@ public sealed class ReplicatedRangeTests
         var trio = new ReplicaTrio();
         var first = Start(trio, "node1");
         Assert.True(trio.Run(HandOver(first, "node2")));
-        Assert.All(trio.Replicas.Values, replica => Assert.Equal(("node2", false), (replica.Heir, replica.ExpectsLeader)));
+        Assert.All(trio.Replicas.Values, replica =>
+            Assert.Equal(("node2", false), (replica.Heir, replica.ExpectsLeader))
+        );
 
         Start(trio, "node3");
         trio.Pass(500);
 
-        Assert.All(["node1", "node2"], node => Assert.Equal(("", "node3", true), (trio.Replicas[node].Heir, trio.Replicas[node].LeaderNode, trio.Replicas[node].ExpectsLeader)));
+        Assert.All(["node1", "node2"], node =>
+            Assert.Equal(
+                ("", "node3", true),
+                (trio.Replicas[node].Heir, trio.Replicas[node].LeaderNode, trio.Replicas[node].ExpectsLeader)
+            )
+        );
     }
 
     [Fact]
@@ -245,7 +255,13 @@ public sealed class ReplicatedRangeTests
         var leader = Start(trio, "node1");
         Write(trio, leader, "k", "v");
 
-        var failure = trio.Run(leader.ChangeMembershipAsync([ReplicaTrio.IdOf("node1"), ReplicaTrio.IdOf("node2")], TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken));
+        var failure = trio.Run(
+            leader.ChangeMembershipAsync(
+                [ReplicaTrio.IdOf("node1"), ReplicaTrio.IdOf("node2")],
+                TimeSpan.FromSeconds(5),
+                TestContext.Current.CancellationToken
+            )
+        );
 
         Assert.Null(failure);
         Assert.Equal(2, leader.Configuration.Voters.Length);

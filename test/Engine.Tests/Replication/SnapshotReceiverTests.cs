@@ -32,7 +32,11 @@ public sealed class SnapshotReceiverTests : IDisposable
 
         _disk.CreateDirectory("/range");
         _disk.SyncDirectory("/");
-        _replica = RangeReplica.Open(ReplicaTrio.OptionsOf("node2"), _disk, new HybridLogicalClock(source.Time, HybridLogicalClock.DefaultMaxOffset));
+        _replica = RangeReplica.Open(
+            ReplicaTrio.OptionsOf("node2"),
+            _disk,
+            new HybridLogicalClock(source.Time, HybridLogicalClock.DefaultMaxOffset)
+        );
         _applier = new LogApplier(_replica, ReplicationOptions.Default);
         _log = new LogMerger(_replica, _applier);
         _receiver = new SnapshotReceiver(_replica, _log, _applier);
@@ -104,20 +108,22 @@ public sealed class SnapshotReceiverTests : IDisposable
         Assert.InRange(checkpoint.BlockCount, 2, 100);
         return
         [
-            .. Enumerable.Range(0, (int)checkpoint.BlockCount).Select(index => new SnapshotChunk
-            {
-                Replica = ReplicaTrio.IdOf("node2").Id,
-                Epoch = checkpoint.Epoch,
-                Sender = Sender,
-                Lsn = checkpoint.Lsn,
-                LsnEpoch = checkpoint.Epoch,
-                Timestamp = checkpoint.Timestamp,
-                Meta = checkpoint.Meta,
-                Index = index,
-                Count = (int)checkpoint.BlockCount,
-                Crc = Crc32C.Compute(checkpoint.ReadBlock(index)),
-                Block = checkpoint.ReadBlock(index),
-            }),
+            .. Enumerable
+                .Range(0, (int)checkpoint.BlockCount)
+                .Select(index => new SnapshotChunk
+                {
+                    Replica = ReplicaTrio.IdOf("node2").Id,
+                    Epoch = checkpoint.Epoch,
+                    Sender = Sender,
+                    Lsn = checkpoint.Lsn,
+                    LsnEpoch = checkpoint.Epoch,
+                    Timestamp = checkpoint.Timestamp,
+                    Meta = checkpoint.Meta,
+                    Index = index,
+                    Count = (int)checkpoint.BlockCount,
+                    Crc = Crc32C.Compute(checkpoint.ReadBlock(index)),
+                    Block = checkpoint.ReadBlock(index),
+                }),
         ];
     }
 }

@@ -18,9 +18,18 @@ public sealed class SplittingTests
 {
     private static readonly string[] Nodes = ["node1", "node2", "node3"];
 
-    private static readonly RangeDescriptor Lower = ReplicaTrio.Descriptor with { End = "m"u8.ToArray(), Generation = 2 };
+    private static readonly RangeDescriptor Lower = ReplicaTrio.Descriptor with
+    {
+        End = "m"u8.ToArray(),
+        Generation = 2,
+    };
 
-    private static readonly RangeDescriptor Upper = ReplicaTrio.Descriptor with { Id = new RangeId(99), Start = "m"u8.ToArray(), Generation = 1 };
+    private static readonly RangeDescriptor Upper = ReplicaTrio.Descriptor with
+    {
+        Id = new RangeId(99),
+        Start = "m"u8.ToArray(),
+        Generation = 1,
+    };
 
     private readonly ReplicaTrio _old = new();
     private readonly ReplicaTrio _new;
@@ -50,7 +59,10 @@ public sealed class SplittingTests
     public void TheNewRangeKnowsTheIdsOfWritesBeforeTheSplit()
     {
         var leader = Lead(_old, "node1");
-        var request = new RangeWrite([RangeRig.Put("z", "1")], Generation: 1) { Id = new(leader.Replica.Clock.Now(), Sender: 1) };
+        var request = new RangeWrite([RangeRig.Put("z", "1")], Generation: 1)
+        {
+            Id = new(leader.Replica.Clock.Now(), Sender: 1),
+        };
         var written = _old.Run(leader.WriteAsync(request).AsTask()).Version;
         Assert.Null(Split(leader));
         Lead(_old, "node1", Lower);
@@ -137,7 +149,9 @@ public sealed class SplittingTests
         Assert.Equal((ErrorCode.RangeMoved, Outcome.NotApplied), (failure!.Code, failure.Outcome));
     }
 
-    /// <summary>A snapshot may replace the state, or the split end, while somebody waits to fill the new replica.</summary>
+    /// <summary>
+    /// A snapshot may replace the state, or the split end, while somebody waits to fill the new replica.
+    /// </summary>
     [Fact]
     public void AReplicaIsNotFilledFromAStateWithoutTheSplit()
     {
@@ -152,7 +166,9 @@ public sealed class SplittingTests
         Assert.True(_new.Replicas["node1"].IsUnfilled);
     }
 
-    /// <summary>The replica is closed and opened again while it is filled, and takes a snapshot from elsewhere.</summary>
+    /// <summary>
+    /// The replica is closed and opened again while it is filled, and takes a snapshot from elsewhere.
+    /// </summary>
     [Fact]
     public void AFillingThatOutlivesItsReplicaTouchesNoFiles()
     {
@@ -164,16 +180,23 @@ public sealed class SplittingTests
         SnapshotInstall? other = null;
         _new.Disks["node1"].Faults = operation =>
         {
-            if (other is null && operation.Kind == DiskOperationKind.Write && operation.Path.EndsWith("install.ckpt.tmp", StringComparison.Ordinal))
+            if (
+                other is null
+                && operation.Kind == DiskOperationKind.Write
+                && operation.Path.EndsWith("install.ckpt.tmp", StringComparison.Ordinal)
+            )
             {
                 _new.OpenAgain("node1");
-                other = _new.Replicas["node1"].Replica.Log.BeginInstall(split.Lsn, split.Epoch, split.Timestamp, default);
+                other = _new.Replicas["node1"]
+                    .Replica.Log.BeginInstall(split.Lsn, split.Epoch, split.Timestamp, default);
             }
 
             return DiskFault.None;
         };
 
-        Assert.Throws<ObjectDisposedException>(() => _new.Replicas["node1"].TryFill(leader.Replica, split, CancellationToken.None));
+        Assert.Throws<ObjectDisposedException>(() =>
+            _new.Replicas["node1"].TryFill(leader.Replica, split, CancellationToken.None)
+        );
         other!.WriteBlock(new byte[1]);
         other.Commit();
         Assert.Equal(split.Lsn, _new.Replicas["node1"].Replica.Log.LastLsn);
@@ -215,7 +238,11 @@ public sealed class SplittingTests
             Generation = 1,
             Writes = [RangeRig.Put("z", "1")],
         };
-        Assert.Null(_old.Run(leader.PrepareAsync(new RangePrepare(work, [ReplicaTrio.Descriptor.Id, new RangeId(8)])).AsTask()).Failure);
+        Assert.Null(
+            _old.Run(
+                leader.PrepareAsync(new RangePrepare(work, [ReplicaTrio.Descriptor.Id, new RangeId(8)])).AsTask()
+            ).Failure
+        );
 
         var splitting = leader.SplitAsync("m"u8.ToArray(), Upper.Id, ReplicaTrio.Configuration);
         Assert.Equal(Outcome.NotApplied, _old.Run(splitting, 10_000)!.Outcome);
@@ -243,8 +270,16 @@ public sealed class SplittingTests
             ReadIntervals = [new RoutingInterval("a"u8.ToArray(), "z"u8.ToArray())],
         };
 
-        Assert.Equal(ErrorCode.TransactionConflict, _old.Run(lower.CommitAsync(new RangeCommit(work, [], Timestamp.Zero)).AsTask()).Failure?.Code);
-        Assert.Equal(ErrorCode.TransactionConflict, _old.Run(lower.RefreshAsync(new RangeRefresh([], work.ReadIntervals, id.Began, id.Began.Next, 2)).AsTask())?.Code);
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            _old.Run(lower.CommitAsync(new RangeCommit(work, [], Timestamp.Zero)).AsTask()).Failure?.Code
+        );
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            _old.Run(
+                lower.RefreshAsync(new RangeRefresh([], work.ReadIntervals, id.Began, id.Began.Next, 2)).AsTask()
+            )?.Code
+        );
         work = work with { ReadIntervals = [new RoutingInterval("a"u8.ToArray(), "m"u8.ToArray())] };
         Assert.Null(_old.Run(lower.CommitAsync(new RangeCommit(work, [], Timestamp.Zero)).AsTask()).Failure);
     }
@@ -253,21 +288,34 @@ public sealed class SplittingTests
     public void TheVotersStayUntilTheNewRangeIsLed()
     {
         var leader = Lead(_old, "node1");
-        var elsewhere = new RangeConfiguration([.. Nodes.Select(node => ReplicaTrio.IdOf(node) with { Node = node + "0" })], []);
+        var elsewhere = new RangeConfiguration(
+            [.. Nodes.Select(node => ReplicaTrio.IdOf(node) with { Node = node + "0" })],
+            []
+        );
         Assert.Equal(Outcome.NotApplied, _old.Run(leader.SplitAsync("m"u8.ToArray(), Upper.Id, elsewhere))!.Outcome);
         Assert.Null(Split(leader));
         var lower = Lead(_old, "node1", Lower);
         var fewer = new[] { ReplicaTrio.IdOf("node1"), ReplicaTrio.IdOf("node2") };
-        Assert.Equal(Outcome.NotApplied, _old.Run(lower.ChangeMembershipAsync(fewer, TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken))!.Outcome);
+        Assert.Equal(
+            Outcome.NotApplied,
+            _old.Run(
+                lower.ChangeMembershipAsync(fewer, TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken)
+            )!.Outcome
+        );
 
         FillAll();
         Lead(_new, "node1", Upper);
         var old = lower.Replica;
         Assert.True(old.TryFinish(old.UnfinishedSplit!));
-        Assert.Null(_old.Run(lower.ChangeMembershipAsync(fewer, TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken)));
+        Assert.Null(
+            _old.Run(lower.ChangeMembershipAsync(fewer, TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken))
+        );
     }
 
-    /// <summary>This error needs a minute in which the old range is led and the new one is not, and a simulated cluster has none.</summary>
+    /// <summary>
+    /// This error needs a minute in which the old range is led and the new one is not, and a simulated cluster has
+    /// none.
+    /// </summary>
     [Theory]
     [InlineData(null)]
     [InlineData(nameof(SplittingFaults.CollectMeanwhile))]
@@ -294,10 +342,14 @@ public sealed class SplittingTests
 
         FillAll();
         var upper = Lead(_new, "node1", Upper);
-        Assert.Equal(first, _new.Run(upper.ReadAsync(new RangeRead("z"u8.ToArray(), first, Upper.Generation)).AsTask()).Version);
+        Assert.Equal(
+            first,
+            _new.Run(upper.ReadAsync(new RangeRead("z"u8.ToArray(), first, Upper.Generation)).AsTask()).Version
+        );
     }
 
-    private Failure? Split(RangeLeader leader) => _old.Run(leader.SplitAsync("m"u8.ToArray(), Upper.Id, ReplicaTrio.Configuration));
+    private Failure? Split(RangeLeader leader) =>
+        _old.Run(leader.SplitAsync("m"u8.ToArray(), Upper.Id, ReplicaTrio.Configuration));
 
     private void FillAll()
     {
@@ -327,5 +379,6 @@ public sealed class SplittingTests
         return written.Version;
     }
 
-    private static ReadResult Read(ReplicaTrio trio, RangeLeader leader, string key) => trio.Run(trio.BeginRead(leader, key));
+    private static ReadResult Read(ReplicaTrio trio, RangeLeader leader, string key) =>
+        trio.Run(trio.BeginRead(leader, key));
 }

@@ -28,7 +28,8 @@ internal static class TrioSteps
         return true;
     }
 
-    public static WriteResult Write(ReplicaTrio trio, RangeLeader leader, string key, string value) => trio.Run(trio.Begin(leader, RangeRig.Put(key, value)));
+    public static WriteResult Write(ReplicaTrio trio, RangeLeader leader, string key, string value) =>
+        trio.Run(trio.Begin(leader, RangeRig.Put(key, value)));
 
     public static string? Read(ReplicaTrio trio, RangeLeader leader, string key)
     {

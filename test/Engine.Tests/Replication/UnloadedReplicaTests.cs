@@ -11,7 +11,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Replication;
 
-/// <summary>A replica whose state is still on the disk: it takes part, and shows nothing that it does not have.</summary>
+/// <summary>
+/// A replica whose state is still on the disk: it takes part, and shows nothing that it does not have.
+/// </summary>
 public sealed class UnloadedReplicaTests
 {
     [Fact]
@@ -108,20 +110,23 @@ public sealed class UnloadedReplicaTests
         Assert.False(follower.Applier.HasUnapplied);
     }
 
-    private static AppendRequest Heartbeat(RangeLeader leader, ReplicaAcceptor follower, Lsn last) => new()
-    {
-        Replica = follower.Id,
-        Epoch = leader.Epoch,
-        Leader = leader.Candidate,
-        PrevLsn = last,
-        PrevEpoch = leader.Epoch,
-        Records = default,
-        CommitLsn = last,
-        LeaseTimestamp = follower.Replica.Clock.Now(),
-        Clock = follower.Replica.Clock.Now(),
-    };
+    private static AppendRequest Heartbeat(RangeLeader leader, ReplicaAcceptor follower, Lsn last) =>
+        new()
+        {
+            Replica = follower.Id,
+            Epoch = leader.Epoch,
+            Leader = leader.Candidate,
+            PrevLsn = last,
+            PrevEpoch = leader.Epoch,
+            Records = default,
+            CommitLsn = last,
+            LeaseTimestamp = follower.Replica.Clock.Now(),
+            Clock = follower.Replica.Clock.Now(),
+        };
 
-    /// <summary>One key is in everybody's checkpoint; all were killed and run again, with their states on the disk.</summary>
+    /// <summary>
+    /// One key is in everybody's checkpoint; all were killed and run again, with their states on the disk.
+    /// </summary>
     private static ReplicaTrio RestartedFromCheckpoints()
     {
         var trio = new ReplicaTrio();
@@ -143,7 +148,11 @@ public sealed class UnloadedReplicaTests
 
     private static ReadResult ReadAt(ReplicaAcceptor acceptor, string key) =>
         new FollowerReader(acceptor, ReplicaTrio.Descriptor, KeyspacePartitioning.Range, "node2", "local").Read(
-            new RangeRead(Encoding.UTF8.GetBytes(key), default, Generation: 1) { Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true) });
+            new RangeRead(Encoding.UTF8.GetBytes(key), default, Generation: 1)
+            {
+                Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
+            }
+        );
 
     private static string Value(ReadResult read) => Encoding.UTF8.GetString(read.Value.Span);
 }

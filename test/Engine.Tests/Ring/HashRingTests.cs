@@ -6,7 +6,13 @@ namespace GrainDb.Engine.Tests.Ring;
 
 public sealed class HashRingTests
 {
-    private static readonly RingNode[] FourNodes = [new("node1", 1), new("node2", 2), new("node3", 0.5), new("node4", 1.5)];
+    private static readonly RingNode[] FourNodes =
+    [
+        new("node1", 1),
+        new("node2", 2),
+        new("node3", 0.5),
+        new("node4", 1.5),
+    ];
 
     [Fact]
     public void An_empty_ring_gives_nothing()
@@ -93,14 +99,19 @@ public sealed class HashRingTests
     }
 
     [Fact]
-    public void Names_that_differ_in_case_are_different() => Assert.Equal(2, new HashRing(1, [new("A", 1), new("a", 1)]).Nodes.Count);
+    public void Names_that_differ_in_case_are_different() =>
+        Assert.Equal(2, new HashRing(1, [new("A", 1), new("a", 1)]).Nodes.Count);
 
     [Fact]
     public void Bounds_are_errors()
     {
         Assert.Throws<InvalidRingException>(() => new HashRing(1, [new("a", 1e300)]));
-        Assert.Throws<InvalidRingException>(() => new HashRing(1, [new("a", HashRing.MaxVirtualNodes), new("b", 1)], 1));
-        Assert.Throws<InvalidRingException>(() => new HashRing(1, Enumerable.Range(0, HashRing.MaxNodes + 1).Select(i => new RingNode($"n{i}", 1)), 1));
+        Assert.Throws<InvalidRingException>(() =>
+            new HashRing(1, [new("a", HashRing.MaxVirtualNodes), new("b", 1)], 1)
+        );
+        Assert.Throws<InvalidRingException>(() =>
+            new HashRing(1, Enumerable.Range(0, HashRing.MaxNodes + 1).Select(i => new RingNode($"n{i}", 1)), 1)
+        );
         Assert.Throws<ArgumentOutOfRangeException>(() => new HashRing(1, FourNodes, 0));
     }
 
@@ -127,7 +138,10 @@ public sealed class HashRingTests
     public void An_unknown_node_is_an_error()
     {
         var ring = new HashRing(1, FourNodes);
-        Assert.Equal("There is no node 'x' on the ring.", Assert.Throws<InvalidRingException>(() => ring.Share("x")).Message);
+        Assert.Equal(
+            "There is no node 'x' on the ring.",
+            Assert.Throws<InvalidRingException>(() => ring.Share("x")).Message
+        );
         Assert.False(ring.TryGetIndex("x", out _));
         Assert.True(ring.TryGetIndex("node3", out var index));
         Assert.Equal(2, index);

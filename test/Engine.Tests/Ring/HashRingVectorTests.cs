@@ -6,8 +6,8 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Ring;
 
 /// <summary>
-/// Pinned positions and owners. They were computed with another implementation of XXH3 (the reference library in C) and a
-/// ring written for the purpose in Python. If one of these changes, data is looked for on the wrong nodes.
+/// Pinned positions and owners. They were computed with another implementation of XXH3 (the reference library in C) and
+/// a ring written for the purpose in Python. If one of these changes, data is looked for on the wrong nodes.
 /// </summary>
 public sealed class HashRingVectorTests
 {

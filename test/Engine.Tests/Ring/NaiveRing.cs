@@ -5,7 +5,9 @@ using GrainDb.Engine.Ring;
 
 namespace GrainDb.Engine.Tests.Ring;
 
-/// <summary>The definition of the ring, written as plainly as possible: the reference for lookups, shares and differences.</summary>
+/// <summary>
+/// The definition of the ring, written as plainly as possible: the reference for lookups, shares and differences.
+/// </summary>
 internal sealed class NaiveRing
 {
     private readonly (ulong Position, string Node)[] _virtualNodes;
@@ -17,8 +19,11 @@ internal sealed class NaiveRing
         _virtualNodes =
         [
             .. nodes
-                .SelectMany(node => Enumerable.Range(0, (int)Math.Max(1, Math.Round(perUnit * node.Weight, MidpointRounding.AwayFromZero)))
-                    .Select(i => (Hash(string.Create(CultureInfo.InvariantCulture, $"{node.Name}#{i}")), node.Name)))
+                .SelectMany(node =>
+                    Enumerable
+                        .Range(0, (int)Math.Max(1, Math.Round(perUnit * node.Weight, MidpointRounding.AwayFromZero)))
+                        .Select(i => (Hash(string.Create(CultureInfo.InvariantCulture, $"{node.Name}#{i}")), node.Name))
+                )
                 .OrderBy(virtualNode => virtualNode.Item1)
                 .ThenBy(virtualNode => virtualNode.Name, StringComparer.Ordinal),
         ];
@@ -30,7 +35,8 @@ internal sealed class NaiveRing
 
     public string[] GetNodes(ulong token, int n) =>
         [
-            .. _virtualNodes.SkipWhile(virtualNode => virtualNode.Position < token)
+            .. _virtualNodes
+                .SkipWhile(virtualNode => virtualNode.Position < token)
                 .Concat(_virtualNodes)
                 .Select(virtualNode => virtualNode.Node)
                 .Distinct()
@@ -43,7 +49,8 @@ internal sealed class NaiveRing
         var cuts = rings.SelectMany(ring => ring.Positions).Distinct().Order().ToArray();
         for (var i = 0; i < cuts.Length; i++)
         {
-            var length = i > 0 ? (double)(cuts[i] - cuts[i - 1]) : (double)cuts[0] + (double)(ulong.MaxValue - cuts[^1]) + 1;
+            var length =
+                i > 0 ? (double)(cuts[i] - cuts[i - 1]) : (double)cuts[0] + (double)(ulong.MaxValue - cuts[^1]) + 1;
             yield return (cuts[i], length / Math.Pow(2, 64));
         }
     }

@@ -22,7 +22,9 @@ public sealed class RangePlacementTests
     {
         var ranges = RingGen.NewRanges(700);
         var placed = RangePlacement.Assign(ThreeToOne, ranges, 1);
-        var wishes = ranges.Zip(placed).Count(pair => ThreeToOne.GetPrimary(pair.First.Token) == pair.Second.Replicas[0]);
+        var wishes = ranges
+            .Zip(placed)
+            .Count(pair => ThreeToOne.GetPrimary(pair.First.Token) == pair.Second.Replicas[0]);
         Assert.True(wishes >= 630, $"{wishes} of 700 ranges are at their ring primary");
     }
 
@@ -43,7 +45,10 @@ public sealed class RangePlacementTests
         foreach (var (range, assignment) in ranges.Zip(RangePlacement.Assign(ring, ranges, 4)))
         {
             var walk = ring.GetNodes(range.Token, 6);
-            Assert.Equal(assignment.Replicas.Skip(1).OrderBy(node => Array.IndexOf(walk, node)), assignment.Replicas.Skip(1));
+            Assert.Equal(
+                assignment.Replicas.Skip(1).OrderBy(node => Array.IndexOf(walk, node)),
+                assignment.Replicas.Skip(1)
+            );
         }
     }
 
@@ -54,7 +59,9 @@ public sealed class RangePlacementTests
         var ranges = RingGen.Ranges(100, _ => ["a"]);
         var placed = RangePlacement.Assign(ring, ranges, 1);
         var wishes = ranges.Count(range => ring.GetPrimary(range.Token) == "a");
-        var kept = ranges.Zip(placed).Count(pair => pair.Second.Replicas[0] == "a" && ring.GetPrimary(pair.First.Token) == "a");
+        var kept = ranges
+            .Zip(placed)
+            .Count(pair => pair.Second.Replicas[0] == "a" && ring.GetPrimary(pair.First.Token) == "a");
         Assert.Equal(Math.Min(wishes, 50), kept);
     }
 
@@ -71,7 +78,8 @@ public sealed class RangePlacementTests
     [Fact]
     public void Keyspaces_of_a_single_range_together_follow_the_weights()
     {
-        var leads = Enumerable.Range(0, 3_500)
+        var leads = Enumerable
+            .Range(0, 3_500)
             .Select(i => RingRange.TokenOf($"keyspace{i}", KeyspacePartitioning.Range, []))
             .Select(token => RangePlacement.Assign(ThreeToOne, [new(new RangeId(1), token, [])], 1)[0].Replicas[0])
             .CountBy(node => node)
@@ -86,15 +94,29 @@ public sealed class RangePlacementTests
     {
         var turn = HashRing.Token("orders");
         Assert.Equal(turn, RingRange.TokenOf("orders", KeyspacePartitioning.Hash, []));
-        Assert.Equal(unchecked(turn + 0x8000_0000_0000_0000), RingRange.TokenOf("orders", KeyspacePartitioning.Hash, [0x80]));
-        Assert.Equal(unchecked(turn + 0x0102_0304_0506_0708), RingRange.TokenOf("orders", KeyspacePartitioning.Hash, [1, 2, 3, 4, 5, 6, 7, 8, 9]));
-        Assert.NotEqual(RingRange.TokenOf("orders", KeyspacePartitioning.Range, []), RingRange.TokenOf("orders", KeyspacePartitioning.Range, [0]));
-        Assert.NotEqual(RingRange.TokenOf("orders", KeyspacePartitioning.Range, []), RingRange.TokenOf("stock", KeyspacePartitioning.Range, []));
+        Assert.Equal(
+            unchecked(turn + 0x8000_0000_0000_0000),
+            RingRange.TokenOf("orders", KeyspacePartitioning.Hash, [0x80])
+        );
+        Assert.Equal(
+            unchecked(turn + 0x0102_0304_0506_0708),
+            RingRange.TokenOf("orders", KeyspacePartitioning.Hash, [1, 2, 3, 4, 5, 6, 7, 8, 9])
+        );
+        Assert.NotEqual(
+            RingRange.TokenOf("orders", KeyspacePartitioning.Range, []),
+            RingRange.TokenOf("orders", KeyspacePartitioning.Range, [0])
+        );
+        Assert.NotEqual(
+            RingRange.TokenOf("orders", KeyspacePartitioning.Range, []),
+            RingRange.TokenOf("stock", KeyspacePartitioning.Range, [])
+        );
     }
 
     [Fact]
     public void An_empty_ring_places_nothing() =>
-        Assert.All(RangePlacement.Assign(new HashRing(1, []), RingGen.NewRanges(3), 3), assignment => Assert.Empty(assignment.Replicas));
+        Assert.All(RangePlacement.Assign(new HashRing(1, []), RingGen.NewRanges(3), 3), assignment =>
+            Assert.Empty(assignment.Replicas)
+        );
 
     [Fact]
     public void Without_ranges_there_is_nothing_to_place() => Assert.Empty(RangePlacement.Assign(ThreeToOne, [], 3));

@@ -5,13 +5,22 @@ namespace GrainDb.Engine.Tests.Ring;
 
 /// <summary>
 /// How closely shares follow weights. A share of v virtual nodes scatters with a standard deviation of about 1/√v of
-/// itself, so no bound holds for every set of names: these are pinned rings of ordinary names, exact by arcs, and every one is
-/// the same on every machine. What the default was chosen by stands in docs/adr/0004-hash-function.md.
+/// itself, so no bound holds for every set of names: these are pinned rings of ordinary names, exact by arcs, and every
+/// one is the same on every machine. What the default was chosen by stands in docs/adr/0004-hash-function.md.
 /// </summary>
 public sealed class RingBalanceTests
 {
-    public static readonly TheoryData<string, int> Families =
-        new() { { "node", 1 }, { "n", 1 }, { "node-", 0 }, { "silo", 0 }, { "graindb-", 0 }, { "db", 1 }, { "server", 1 }, { "us-", 1 } };
+    public static readonly TheoryData<string, int> Families = new()
+    {
+        { "node", 1 },
+        { "n", 1 },
+        { "node-", 0 },
+        { "silo", 0 },
+        { "graindb-", 0 },
+        { "db", 1 },
+        { "server", 1 },
+        { "us-", 1 },
+    };
 
     [Theory]
     [MemberData(nameof(Families))]
@@ -32,7 +41,10 @@ public sealed class RingBalanceTests
         Assert.InRange(Deviations(new HashRing(1, nodes)).Max(), 0, 0.10);
     }
 
-    /// <summary>With 150 per unit the mean over the nodes stays near 1/√150 · √(2/π) = 6.5 %, while single nodes go far beyond a tenth.</summary>
+    /// <summary>
+    /// With 150 per unit the mean over the nodes stays near 1/√150 · √(2/π) = 6.5 %, while single nodes go far beyond a
+    /// tenth.
+    /// </summary>
     [Fact]
     public void With_150_virtual_nodes_the_mean_deviation_is_within_a_tenth_but_the_largest_is_not()
     {
@@ -60,22 +72,27 @@ public sealed class RingBalanceTests
         Assert.All(fractions.Flows, flow => Assert.Equal(joining, flow.To));
     }
 
-    /// <summary>Not chosen names but many: the scatter that the theory says, so the hash is no worse than random positions.</summary>
+    /// <summary>
+    /// Not chosen names but many: the scatter that the theory says, so the hash is no worse than random positions.
+    /// </summary>
     [Fact]
     public void Over_many_rings_the_scatter_is_that_of_random_positions()
     {
         const int PerUnit = 256;
         const int Nodes = 5;
-        var squares = Enumerable.Range(0, 400)
+        var squares = Enumerable
+            .Range(0, 400)
             .SelectMany(run => Deviations(Ring([.. Enumerable.Range(0, Nodes).Select(i => $"r{run}-{i}")], PerUnit)))
             .Average(deviation => deviation * deviation);
         var expected = Math.Sqrt((1 - (1.0 / Nodes)) / PerUnit);
         Assert.InRange(Math.Sqrt(squares), expected * 0.9, expected * 1.1);
     }
 
-    private static string[] Names(string prefix, int first, int count) => [.. Enumerable.Range(first, count).Select(i => $"{prefix}{i}")];
+    private static string[] Names(string prefix, int first, int count) =>
+        [.. Enumerable.Range(first, count).Select(i => $"{prefix}{i}")];
 
-    private static HashRing Ring(string[] names, int perUnit) => new(1, names.Select(name => new RingNode(name, 1)), perUnit);
+    private static HashRing Ring(string[] names, int perUnit) =>
+        new(1, names.Select(name => new RingNode(name, 1)), perUnit);
 
     private static double[] Deviations(HashRing ring) =>
         [.. ring.Nodes.Select(node => Math.Abs((ring.Share(node.Name) / ring.ExpectedShare(node.Name)) - 1))];

@@ -25,9 +25,18 @@ public sealed class RingChangeTests
     {
         { new([], ["x"], NoWeights), "Node 'x' cannot be removed, because it is not on the ring." },
         { new([], ["a", "a"], NoWeights), "Node 'a' is listed twice for removal." },
-        { new([], [], new Dictionary<string, double> { ["x"] = 1 }), "Node 'x' cannot get a new weight, because it is not on the ring." },
-        { new([], ["a"], new Dictionary<string, double> { ["a"] = 2 }), "Node 'a' cannot be removed and get a new weight in the same change." },
-        { new([], [], new Dictionary<string, double> { ["a"] = 0 }), "The weight of node 'a' is 0; it must be finite and above 0." },
+        {
+            new([], [], new Dictionary<string, double> { ["x"] = 1 }),
+            "Node 'x' cannot get a new weight, because it is not on the ring."
+        },
+        {
+            new([], ["a"], new Dictionary<string, double> { ["a"] = 2 }),
+            "Node 'a' cannot be removed and get a new weight in the same change."
+        },
+        {
+            new([], [], new Dictionary<string, double> { ["a"] = 0 }),
+            "The weight of node 'a' is 0; it must be finite and above 0."
+        },
         { new([new("a", 1)], [], NoWeights), "Node 'a' cannot be added, because it is already on the ring." },
         { new([new("a", 1)], ["a"], NoWeights), "Node 'a' cannot be added, because it is already on the ring." },
         { new([new("d", 1), new("d", 1)], [], NoWeights), "Node 'd' is named twice." },

@@ -10,13 +10,24 @@ public sealed class RingExampleTests
     [Fact]
     public void The_page_shows_the_example_and_what_it_prints()
     {
-        var source = File.ReadAllText(Path.Combine(Repository.Root, "test", "Engine.Tests", "Ring", "RingExampleTests.cs"));
+        var source = File.ReadAllText(
+            Path.Combine(Repository.Root, "test", "Engine.Tests", "Ring", "RingExampleTests.cs")
+        );
         const string Begin = "// The example:\n";
-        var example = source[(source.LastIndexOf(Begin, StringComparison.Ordinal) + Begin.Length)..source.LastIndexOf("        // End", StringComparison.Ordinal)];
+        var example = source[
+            (source.LastIndexOf(Begin, StringComparison.Ordinal) + Begin.Length)..source.LastIndexOf(
+                "        // End",
+                StringComparison.Ordinal
+            )
+        ];
         Example();
 
         var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ring.md"));
-        Assert.Contains($"\n\n{example.Replace("\n        ", "\n", StringComparison.Ordinal).Trim()}\n```", page, StringComparison.Ordinal);
+        Assert.Contains(
+            $"\n\n{example.Replace("\n        ", "\n", StringComparison.Ordinal).Trim()}\n```",
+            page,
+            StringComparison.Ordinal
+        );
         Assert.Contains($"```text\n{Console.Printed}```", page, StringComparison.Ordinal);
     }
 
@@ -26,7 +37,11 @@ public sealed class RingExampleTests
         HashRing ring = new(1, [new("berlin", 1), new("lagos", 1), new("quito", 2)]);
         Console.WriteLine(string.Join(", ", ring.GetNodes("cart:42"u8, n: 2)));
 
-        RingChange change = new(Add: [new("seoul", 1)], Remove: ["lagos"], Weights: new Dictionary<string, double> { ["berlin"] = 2 });
+        RingChange change = new(
+            Add: [new("seoul", 1)],
+            Remove: ["lagos"],
+            Weights: new Dictionary<string, double> { ["berlin"] = 2 }
+        );
         HashRing after = change.ApplyTo(ring);
         Console.WriteLine($"{RingDiff.Compare(ring, after, n: 2).Primaries:0%} of the keys would get another primary");
 

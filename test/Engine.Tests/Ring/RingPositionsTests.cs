@@ -37,10 +37,17 @@ public sealed class RingPositionsTests
     public void Every_token_around_every_position_is_found()
     {
         var random = new Random(1);
-        var given = Enumerable.Range(0, 1_000).Select(i => i % 3 == 0 ? (ulong)i : (ulong)random.NextInt64(long.MinValue, long.MaxValue)).ToArray();
+        var given = Enumerable
+            .Range(0, 1_000)
+            .Select(i => i % 3 == 0 ? (ulong)i : (ulong)random.NextInt64(long.MinValue, long.MaxValue))
+            .ToArray();
         var sorted = given.Order().ToArray();
         var positions = new RingPositions([.. given], new ushort[given.Length]);
-        foreach (var token in given.SelectMany(position => new[] { unchecked(position - 1), position, unchecked(position + 1) }))
+        foreach (
+            var token in given.SelectMany(position =>
+                new[] { unchecked(position - 1), position, unchecked(position + 1) }
+            )
+        )
         {
             var expected = Array.FindIndex(sorted, position => position >= token);
             Assert.Equal(Math.Max(0, expected), positions.Find(token));

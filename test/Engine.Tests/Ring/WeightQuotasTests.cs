@@ -6,8 +6,13 @@ namespace GrainDb.Engine.Tests.Ring;
 
 public sealed class WeightQuotasTests
 {
-    private static int[] Divide(double[] weights, int seats, int[]? held = null, int[]? wished = null) => WeightQuotas.Divide(
-        [.. weights.Select((weight, i) => new RingNode($"n{i}", weight))], seats, held ?? new int[weights.Length], wished ?? new int[weights.Length]);
+    private static int[] Divide(double[] weights, int seats, int[]? held = null, int[]? wished = null) =>
+        WeightQuotas.Divide(
+            [.. weights.Select((weight, i) => new RingNode($"n{i}", weight))],
+            seats,
+            held ?? new int[weights.Length],
+            wished ?? new int[weights.Length]
+        );
 
     [Fact]
     public void Whole_shares_are_exact()
@@ -37,15 +42,22 @@ public sealed class WeightQuotasTests
 
     [Fact]
     public void Quotas_are_the_exact_share_rounded_down_or_up_and_use_all_seats() =>
-        Gen.Select(Gen.Double[0.01, 50].Array[1, 30], Gen.Int[0, 5_000], Gen.Int[0, 300].Array[30], Gen.Int[0, 300].Array[30]).Sample(
-            (weights, seats, held, wished) =>
-            {
-                var quotas = Divide(weights, seats, held[..weights.Length], wished[..weights.Length]);
-                Assert.Equal(seats, quotas.Sum());
-                for (var i = 0; i < weights.Length; i++)
+        Gen.Select(
+                Gen.Double[0.01, 50].Array[1, 30],
+                Gen.Int[0, 5_000],
+                Gen.Int[0, 300].Array[30],
+                Gen.Int[0, 300].Array[30]
+            )
+            .Sample(
+                (weights, seats, held, wished) =>
                 {
-                    var exact = seats * weights[i] / weights.Sum();
-                    Assert.InRange(quotas[i], Math.Floor(exact - 1e-6), Math.Ceiling(exact + 1e-6));
+                    var quotas = Divide(weights, seats, held[..weights.Length], wished[..weights.Length]);
+                    Assert.Equal(seats, quotas.Sum());
+                    for (var i = 0; i < weights.Length; i++)
+                    {
+                        var exact = seats * weights[i] / weights.Sum();
+                        Assert.InRange(quotas[i], Math.Floor(exact - 1e-6), Math.Ceiling(exact + 1e-6));
+                    }
                 }
-            });
+            );
 }

@@ -4,13 +4,20 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Sagas;
 
-/// <summary>A service says "still being processed": the step may have its effect. Neither the saga nor its reader may take that for a refusal.</summary>
+/// <summary>
+/// A service says "still being processed": the step may have its effect. Neither the saga nor its reader may take that
+/// for a refusal.
+/// </summary>
 public sealed class OpenOutcomeTests
 {
     private const int ForwardAttempts = 3;
 
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private static readonly SagaCallResult InProgress = new(SagaCallStatus.Unknown, default, "409: still being processed");
+    private static readonly SagaCallResult InProgress = new(
+        SagaCallStatus.Unknown,
+        default,
+        "409: still being processed"
+    );
     private static readonly SagaCallResult Done = new(SagaCallStatus.Completed, default, "");
     private static readonly SagaCallResult Refused = new(SagaCallStatus.Rejected, default, "422: no money");
 
@@ -21,16 +28,27 @@ public sealed class OpenOutcomeTests
     [Fact]
     public void Before_the_pivot_the_attempts_are_used_up_and_then_this_step_is_undone_too()
     {
-        var end = Run(Order("refund"), call => call is { IsUndo: false, Step.Step.Name: "charge" } ? InProgress : Done, until: state => state.End is not null);
+        var end = Run(
+            Order("refund"),
+            call => call is { IsUndo: false, Step.Step.Name: "charge" } ? InProgress : Done,
+            until: state => state.End is not null
+        );
 
         Assert.Equal(["reserve", "charge", "charge", "charge", "charge/undo", "reserve/undo"], _calls);
-        Assert.Equal((SagaStatus.Compensated, "charge failed 3 times: 409: still being processed"), (end.End, end.Reason));
+        Assert.Equal(
+            (SagaStatus.Compensated, "charge failed 3 times: 409: still being processed"),
+            (end.End, end.Reason)
+        );
     }
 
     [Fact]
     public void The_first_call_ends_while_the_saga_asks_again()
     {
-        var end = Run(Order("refund"), call => call is { IsUndo: false, Step.Step.Name: "charge", Attempt: < 3 } ? InProgress : Done, until: state => state.End is not null);
+        var end = Run(
+            Order("refund"),
+            call => call is { IsUndo: false, Step.Step.Name: "charge", Attempt: < 3 } ? InProgress : Done,
+            until: state => state.End is not null
+        );
 
         Assert.Equal(["reserve", "charge", "charge", "charge"], _calls);
         Assert.Equal(SagaStatus.Completed, end.End);
@@ -40,8 +58,15 @@ public sealed class OpenOutcomeTests
     public void Without_a_compensation_it_is_stuck_and_goes_back_once_the_service_refuses()
     {
         var definition = Order(refund: null);
-        var stuck = Run(definition, call => call.Step.Step.Name == "charge" ? InProgress : Done, until: state => state.StuckIn is not null);
-        Assert.Equal((SagaStatus.StuckForward, "charge: 409: still being processed"), (stuck.StatusAt(_now), stuck.WhyHere(_now)));
+        var stuck = Run(
+            definition,
+            call => call.Step.Step.Name == "charge" ? InProgress : Done,
+            until: state => state.StuckIn is not null
+        );
+        Assert.Equal(
+            (SagaStatus.StuckForward, "charge: 409: still being processed"),
+            (stuck.StatusAt(_now), stuck.WhyHere(_now))
+        );
 
         // On the way back it is not stuck any more, and would say so if a compensation were.
         Run(definition, call => call.IsUndo ? InProgress : Refused, until: state => state.IsBackward);
@@ -57,8 +82,12 @@ public sealed class OpenOutcomeTests
     {
         var end = Run(
             Order("refund"),
-            call => call is { IsUndo: true, Attempt: < 5 } ? InProgress : call.Step.Step.Name == "charge" ? Refused : Done,
-            until: state => state.End is not null || state.StuckIn is not null);
+            call =>
+                call is { IsUndo: true, Attempt: < 5 } ? InProgress
+                : call.Step.Step.Name == "charge" ? Refused
+                : Done,
+            until: state => state.End is not null || state.StuckIn is not null
+        );
 
         Assert.Equal(SagaStatus.Compensated, end.End);
         Assert.Equal(5, _calls.Count(call => call == "reserve/undo"));
@@ -73,7 +102,11 @@ public sealed class OpenOutcomeTests
     public void A_step_that_an_earlier_version_took_for_refused_is_undone_too(string reason, bool isUndone)
     {
         var definition = Order("refund");
-        Logged(definition, new SagaEvent.StepRejected(Start, "charge", reason), new SagaEvent.UndoScheduled(Start, "reserve"));
+        Logged(
+            definition,
+            new SagaEvent.StepRejected(Start, "charge", reason),
+            new SagaEvent.UndoScheduled(Start, "reserve")
+        );
 
         var end = Run(definition, _ => Done, until: state => state.End is not null);
 
@@ -85,14 +118,23 @@ public sealed class OpenOutcomeTests
     public void One_that_nothing_undoes_waits_for_a_person()
     {
         var definition = Order(refund: null);
-        Logged(definition, new SagaEvent.StepRejected(Start, "charge", "answered 409"), new SagaEvent.UndoScheduled(Start, "reserve"));
+        Logged(
+            definition,
+            new SagaEvent.StepRejected(Start, "charge", "answered 409"),
+            new SagaEvent.UndoScheduled(Start, "reserve")
+        );
 
         var stuck = Run(definition, _ => Done, until: state => state.End is not null || state.StuckIn is not null);
-        Assert.Equal((SagaStatus.StuckBackward, "charge: the step may have had an effect and has no compensation"), (stuck.StatusAt(_now), stuck.WhyHere(_now)));
+        Assert.Equal(
+            (SagaStatus.StuckBackward, "charge: the step may have had an effect and has no compensation"),
+            (stuck.StatusAt(_now), stuck.WhyHere(_now))
+        );
         Assert.IsType<SagaAction.Wait>(Assert.Single(SagaMachine.Next(stuck, _now, new HashSet<string>())));
 
         Assert.Null(SagaMachine.WhyNot(stuck, SagaOperatorAction.MarkUndone, "charge"));
-        _rows.Add(new SagaEvent.Operator(_now, SagaOperatorAction.MarkUndone, "charge", "ada", "paid back by hand", default));
+        _rows.Add(
+            new SagaEvent.Operator(_now, SagaOperatorAction.MarkUndone, "charge", "ada", "paid back by hand", default)
+        );
         Assert.Equal(SagaStatus.Compensated, Run(definition, _ => Done, until: state => state.End is not null).End);
     }
 
@@ -100,28 +142,55 @@ public sealed class OpenOutcomeTests
     private static SagaDefinition Order(string? refund)
     {
         var definition = new SagaDefinition(
-            "order", 1, [Step("reserve", "release", SagaStepKind.Compensatable), Step("charge", refund, refund is null ? SagaStepKind.Pivot : SagaStepKind.Compensatable)], null);
+            "order",
+            1,
+            [
+                Step("reserve", "release", SagaStepKind.Compensatable),
+                Step("charge", refund, refund is null ? SagaStepKind.Pivot : SagaStepKind.Compensatable),
+            ],
+            null
+        );
         Assert.Empty(definition.FindProblems());
         return definition;
     }
 
     private static SagaStep Step(string name, string? compensation, SagaStepKind kind) =>
-        new(name, "outside", "do", compensation, kind, null, TimeSpan.FromSeconds(1), SagaRetry.Default with { ForwardAttempts = ForwardAttempts }, null, default);
+        new(
+            name,
+            "outside",
+            "do",
+            compensation,
+            kind,
+            null,
+            TimeSpan.FromSeconds(1),
+            SagaRetry.Default with
+            {
+                ForwardAttempts = ForwardAttempts,
+            },
+            null,
+            default
+        );
 
     private SagaState State(SagaDefinition definition) => SagaState.Of(definition, _rows);
 
     private void Logged(SagaDefinition definition, params SagaEvent[] last)
     {
         var input = JsonSerializer.SerializeToElement(1);
-        _rows.AddRange(
-        [
-            new SagaEvent.Started(Start, "s", definition.Name, 1, input), new SagaEvent.StepScheduled(Start, "reserve", input), new SagaEvent.StepCompleted(Start, "reserve", default),
-            new SagaEvent.StepScheduled(Start, "charge", input), .. last,
+        _rows.AddRange([
+            new SagaEvent.Started(Start, "s", definition.Name, 1, input),
+            new SagaEvent.StepScheduled(Start, "reserve", input),
+            new SagaEvent.StepCompleted(Start, "reserve", default),
+            new SagaEvent.StepScheduled(Start, "charge", input),
+            .. last,
         ]);
     }
 
     /// <summary>Carries the saga on from its rows alone, with a service that answers at once.</summary>
-    private SagaState Run(SagaDefinition definition, Func<SagaAction.Call, SagaCallResult> answer, Func<SagaState, bool> until)
+    private SagaState Run(
+        SagaDefinition definition,
+        Func<SagaAction.Call, SagaCallResult> answer,
+        Func<SagaState, bool> until
+    )
     {
         if (_rows.Count == 0)
             _rows.Add(new SagaEvent.Started(Start, "s", definition.Name, 1, JsonSerializer.SerializeToElement(1)));

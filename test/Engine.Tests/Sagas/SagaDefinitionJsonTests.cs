@@ -11,11 +11,17 @@ public sealed class SagaDefinitionJsonTests
     [Fact]
     public void What_is_left_out_has_its_default_and_the_canonical_form_is_read_as_itself()
     {
-        var definition = Read("""{"steps":[{"name":"one","service":"s","action":"do","compensation":"undo"}]}""", out var problems)!;
+        var definition = Read(
+            """{"steps":[{"name":"one","service":"s","action":"do","compensation":"undo"}]}""",
+            out var problems
+        )!;
 
         Assert.Empty(problems);
         var step = Assert.Single(definition.Steps);
-        Assert.Equal((SagaStepKind.Compensatable, SagaDefinitionJson.DefaultTimeout, SagaRetry.Default), (step.Kind, step.Timeout, step.Retry));
+        Assert.Equal(
+            (SagaStepKind.Compensatable, SagaDefinitionJson.DefaultTimeout, SagaRetry.Default),
+            (step.Kind, step.Timeout, step.Retry)
+        );
         var canonical = SagaDefinitionJson.Encode(definition);
         Assert.Equal(canonical, SagaDefinitionJson.Encode(Read(Encoding.UTF8.GetString(canonical), out _)!));
         Assert.Contains("\"timeout\":\"30s\"", Encoding.UTF8.GetString(canonical), StringComparison.Ordinal);
@@ -24,21 +30,49 @@ public sealed class SagaDefinitionJsonTests
     [Fact]
     public void The_order_of_members_and_defaults_that_are_written_out_do_not_change_the_hash()
     {
-        var first = Read("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":"30s","input":{"a":1}}],"deadline":"60m"}""", out _)!;
-        var second = Read("""{"deadline":"1h","steps":[{"input":{"a":1},"kind":"pivot","action":"do","service":"s","name":"one"}]}""", out _)!;
+        var first = Read(
+            """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":"30s","input":{"a":1}}]"""
+                + ""","deadline":"60m"}""",
+            out _
+        )!;
+        var second = Read(
+            """{"deadline":"1h","steps":[{"input":{"a":1},"kind":"pivot","action":"do","service":"s","name":"one"}]}""",
+            out _
+        )!;
 
-        Assert.Equal(SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(first)), SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(second)));
+        Assert.Equal(
+            SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(first)),
+            SagaDefinitionJson.HashOf(SagaDefinitionJson.Encode(second))
+        );
     }
 
     [Theory]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","compesation":"undo"}]}""", "compesation")]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":"30"}]}""", "'30' is not a duration")]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":30}]}""", "a duration must be a string")]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","compesation":"undo"}]}""",
+        "compesation"
+    )]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":"30"}]}""",
+        "'30' is not a duration"
+    )]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","timeout":30}]}""",
+        "a duration must be a string"
+    )]
     [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":2}]}""", "$.steps[0].kind")]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot"}],"steps":[]}""", "is given twice")]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot"}],"steps":[]}""",
+        "is given twice"
+    )]
     [InlineData("""{"steps":[null]}""", "a step's name")]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":{"a":1,"a":2}}]}""", "is given twice")]
-    [InlineData("""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":"\ud800"}]}""", "surrogate")]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":{"a":1,"a":2}}]}""",
+        "is given twice"
+    )]
+    [InlineData(
+        """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":"\ud800"}]}""",
+        "surrogate"
+    )]
     [InlineData("{}", "0 steps")]
     [InlineData("null", "0 steps")]
     [InlineData("[", "$")]
@@ -51,7 +85,13 @@ public sealed class SagaDefinitionJsonTests
     [Fact]
     public void Everything_that_is_wrong_is_said_at_once()
     {
-        Assert.Null(Read("""{"steps":[{"name":"a","service":"s","action":"do","kind":"retriable"},{"name":"a","service":"","action":"do","timeout":"1ms"}]}""", out var problems));
+        Assert.Null(
+            Read(
+                """{"steps":[{"name":"a","service":"s","action":"do","kind":"retriable"},"""
+                    + """{"name":"a","service":"","action":"do","timeout":"1ms"}]}""",
+                out var problems
+            )
+        );
 
         Assert.True(problems.Count >= 5, string.Join("; ", problems));
     }
@@ -60,7 +100,8 @@ public sealed class SagaDefinitionJsonTests
     public void Any_bytes_are_read_or_told_and_never_thrown_at()
     {
         var random = new Random(1);
-        var json = """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","retry":{"factor":1.5}}],"deadline":"1h"}"""u8.ToArray();
+        var json =
+            """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","retry":{"factor":1.5}}],"deadline":"1h"}"""u8.ToArray();
         for (var i = 0; i < 20_000; i++)
         {
             var damaged = json.ToArray();
@@ -75,9 +116,15 @@ public sealed class SagaDefinitionJsonTests
     public void A_template_of_too_many_values_is_refused()
     {
         var input = JsonSerializer.Serialize(Enumerable.Repeat("$.input", 101));
-        Assert.Null(Read($$"""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":{{input}}}]}""", out var problems));
+        Assert.Null(
+            Read(
+                $$"""{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","input":{{input}}}]}""",
+                out var problems
+            )
+        );
         Assert.Contains("101 values", Assert.Single(problems), StringComparison.Ordinal);
     }
 
-    private static SagaDefinition? Read(string json, out IReadOnlyList<string> problems) => SagaDefinitionJson.Read("made", 1, Encoding.UTF8.GetBytes(json), out problems);
+    private static SagaDefinition? Read(string json, out IReadOnlyList<string> problems) =>
+        SagaDefinitionJson.Read("made", 1, Encoding.UTF8.GetBytes(json), out problems);
 }

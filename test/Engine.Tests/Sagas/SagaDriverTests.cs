@@ -83,7 +83,10 @@ public sealed class SagaDriverTests
         driver.Appended(SagaAppendOutcome.Lost, Now);
 
         Assert.Equal(["stepScheduled"], Next<SagaEffect.Append>(Loaded(driver)).Rows.Select(NameOf));
-        Assert.Equal(ErrorCode.IdempotencyMismatch, Assert.IsType<SagaVerdict.Refused>(Assert.Single(_verdicts)).Why.Code);
+        Assert.Equal(
+            ErrorCode.IdempotencyMismatch,
+            Assert.IsType<SagaVerdict.Refused>(Assert.Single(_verdicts)).Why.Code
+        );
     }
 
     [Theory]
@@ -107,7 +110,10 @@ public sealed class SagaDriverTests
         if (happened)
             Assert.IsType<SagaVerdict.Already>(Assert.Single(_verdicts));
         else
-            Assert.Equal(["signalReceived"], Assert.IsType<SagaEffect.Append>(Assert.Single(driver.Next(later))).Rows.Select(NameOf));
+            Assert.Equal(
+                ["signalReceived"],
+                Assert.IsType<SagaEffect.Append>(Assert.Single(driver.Next(later))).Rows.Select(NameOf)
+            );
     }
 
     [Fact]
@@ -161,7 +167,9 @@ public sealed class SagaDriverTests
     [InlineData(SagaOperatorAction.MarkUndone, "markUndone")]
     public void A_row_says_what_a_person_did(SagaOperatorAction action, string name)
     {
-        var row = JsonSerializer.Deserialize<JsonElement>(SagaJson.Encode(new SagaEvent.Operator(Now, action, null, "a", "b", default)));
+        var row = JsonSerializer.Deserialize<JsonElement>(
+            SagaJson.Encode(new SagaEvent.Operator(Now, action, null, "a", "b", default))
+        );
 
         Assert.Equal(name, row.GetProperty("action").GetString());
     }
@@ -171,13 +179,20 @@ public sealed class SagaDriverTests
     {
         var state = Full();
 
-        var stuck = Assert.IsType<SagaEvent.Stuck>(Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Row);
+        var stuck = Assert.IsType<SagaEvent.Stuck>(
+            Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Row
+        );
         state = state.Apply(stuck);
 
         Assert.Equal("one", stuck.Step);
-        Assert.Equal((SagaStatus.StuckForward, SagaStatus.StuckForward), (state.StatusAt(Now), SagaIndexRow.Of(state).Status));
+        Assert.Equal(
+            (SagaStatus.StuckForward, SagaStatus.StuckForward),
+            (state.StatusAt(Now), SagaIndexRow.Of(state).Status)
+        );
         Assert.Contains("the limit is 10000", state.WhyHere(Now), StringComparison.Ordinal);
-        Assert.Null(Assert.IsType<SagaAction.Wait>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Until);
+        Assert.Null(
+            Assert.IsType<SagaAction.Wait>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Until
+        );
         foreach (var action in Enum.GetValues<SagaOperatorAction>())
             Assert.Equal(action == SagaOperatorAction.Close, SagaMachine.WhyNot(state, action, "one") is null);
     }
@@ -186,53 +201,115 @@ public sealed class SagaDriverTests
     public void A_step_whose_input_cannot_be_given_is_tried_again_or_skipped()
     {
         var large = JsonSerializer.SerializeToElement(new string('x', SagaLimits.MaxDocumentBytes - 10));
-        var step = Definition.Steps[0] with { Input = JsonSerializer.SerializeToElement(new { a = "$.input", b = "$.input" }) };
+        var step = Definition.Steps[0] with
+        {
+            Input = JsonSerializer.SerializeToElement(new { a = "$.input", b = "$.input" }),
+        };
         var definition = Definition with { Steps = [step] };
         var state = SagaState.Of(definition, [new SagaEvent.Started(Now, "s", "made", 1, large)]);
-        state = state.Apply(Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Row);
+        state = state.Apply(
+            Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Row
+        );
 
         Assert.Equal("one", state.StuckIn);
         Assert.Null(SagaMachine.WhyNot(state, SagaOperatorAction.Retry, "one"));
         Assert.Null(SagaMachine.WhyNot(state, SagaOperatorAction.Skip, "one"));
         var skipped = state.Apply(new SagaEvent.Operator(Now, SagaOperatorAction.Skip, "one", "a", "b", default));
-        Assert.IsType<SagaEvent.PivotPassed>(Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(skipped, Now, new HashSet<string>()))).Row);
+        Assert.IsType<SagaEvent.PivotPassed>(
+            Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(skipped, Now, new HashSet<string>()))).Row
+        );
     }
 
     [Fact]
     public void A_step_that_a_person_skipped_is_undone_on_the_way_back_if_it_may_have_been_called()
     {
-        var definition = Definition with { Steps = [Definition.Steps[0] with { Compensation = "undo", Kind = SagaStepKind.Compensatable }, Definition.Steps[0] with { Name = "two" }] };
-        var state = SagaState.Of(definition, [
-            new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.AttemptFailed(Now, "one", IsUndo: false, 1, "no answer", Now, IsExhausted: false, IsBug: false),
-            new SagaEvent.Operator(Now, SagaOperatorAction.Skip, "one", "a", "it looks done", default),
-            new SagaEvent.StepScheduled(Now, "two", JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.StepRejected(Now, "two", "no"),
-        ]);
+        var definition = Definition with
+        {
+            Steps =
+            [
+                Definition.Steps[0] with
+                {
+                    Compensation = "undo",
+                    Kind = SagaStepKind.Compensatable,
+                },
+                Definition.Steps[0] with
+                {
+                    Name = "two",
+                },
+            ],
+        };
+        var state = SagaState.Of(
+            definition,
+            [
+                new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
+                new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1)),
+                new SagaEvent.AttemptFailed(
+                    Now,
+                    "one",
+                    IsUndo: false,
+                    1,
+                    "no answer",
+                    Now,
+                    IsExhausted: false,
+                    IsBug: false
+                ),
+                new SagaEvent.Operator(Now, SagaOperatorAction.Skip, "one", "a", "it looks done", default),
+                new SagaEvent.StepScheduled(Now, "two", JsonSerializer.SerializeToElement(1)),
+                new SagaEvent.StepRejected(Now, "two", "no"),
+            ]
+        );
 
-        var row = Assert.IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>()))).Row;
+        var row = Assert
+            .IsType<SagaAction.Append>(Assert.Single(SagaMachine.Next(state, Now, new HashSet<string>())))
+            .Row;
 
         Assert.Equal("one", Assert.IsType<SagaEvent.UndoScheduled>(row).Step);
-        var call = Assert.IsType<SagaAction.Call>(Assert.Single(SagaMachine.Next(state.Apply(row), Now, new HashSet<string>())));
+        var call = Assert.IsType<SagaAction.Call>(
+            Assert.Single(SagaMachine.Next(state.Apply(row), Now, new HashSet<string>()))
+        );
         Assert.True(call.IsUndo);
     }
 
     [Fact]
     public void To_cancel_what_is_stuck_on_its_way_back_is_no_failure_and_changes_nothing()
     {
-        var definition = Definition with { Steps = [Definition.Steps[0] with { Compensation = "undo", Kind = SagaStepKind.Compensatable, WaitFor = null }] };
+        var definition = Definition with
+        {
+            Steps =
+            [
+                Definition.Steps[0] with
+                {
+                    Compensation = "undo",
+                    Kind = SagaStepKind.Compensatable,
+                    WaitFor = null,
+                },
+            ],
+        };
         var driver = NewDriver();
         Assert.IsType<SagaEffect.Load>(Assert.Single(driver.Next(Now)));
-        driver.Loaded(definition, [.. new SagaEvent[]
-        {
-            new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1)),
-            new SagaEvent.CancelRequested(Now, "a", "b"),
-            new SagaEvent.UndoScheduled(Now, "one"),
-            new SagaEvent.AttemptFailed(Now, "one", IsUndo: true, 20, "closed", Now + SagaLimits.StuckRetry, IsExhausted: true, IsBug: false),
-            new SagaEvent.Stuck(Now, "one", "closed"),
-        }.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row))]);
+        driver.Loaded(
+            definition,
+            [
+                .. new SagaEvent[]
+                {
+                    new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
+                    new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1)),
+                    new SagaEvent.CancelRequested(Now, "a", "b"),
+                    new SagaEvent.UndoScheduled(Now, "one"),
+                    new SagaEvent.AttemptFailed(
+                        Now,
+                        "one",
+                        IsUndo: true,
+                        20,
+                        "closed",
+                        Now + SagaLimits.StuckRetry,
+                        IsExhausted: true,
+                        IsBug: false
+                    ),
+                    new SagaEvent.Stuck(Now, "one", "closed"),
+                }.Select(row => (ReadOnlyMemory<byte>)SagaJson.Encode(row)),
+            ]
+        );
 
         driver.Propose(SagaProposal.Cancel("a", "again", null, _verdicts.Add));
 
@@ -251,11 +328,16 @@ public sealed class SagaDriverTests
         driver.Appended(SagaAppendOutcome.Appended, Now);
 
         Assert.Equal(["failedOver", "stepCompleted"], hold.Rows.Select(NameOf));
-        Assert.Equal((SagaStatus.StuckForward, null), (SagaIndexRow.Of(hold.After).Status, SagaIndexRow.Of(hold.After).Due));
+        Assert.Equal(
+            (SagaStatus.StuckForward, null),
+            (SagaIndexRow.Of(hold.After).Status, SagaIndexRow.Of(hold.After).Due)
+        );
         Assert.Contains("forced failover", hold.After.WhyHere(Now), StringComparison.Ordinal);
         Assert.Null(Next<SagaEffect.Wait>(driver).Until);
 
-        driver.Propose(SagaProposal.Operator(SagaOperatorAction.Resume, null, "a", "checked", default, null, _verdicts.Add));
+        driver.Propose(
+            SagaProposal.Operator(SagaOperatorAction.Resume, null, "a", "checked", default, null, _verdicts.Add)
+        );
         Assert.Equal(["operator", "pivotPassed", "ended"], Next<SagaEffect.Append>(driver).Rows.Select(NameOf));
     }
 
@@ -269,7 +351,13 @@ public sealed class SagaDriverTests
         Next<SagaEffect.Call>(Loaded(driver));
     }
 
-    public static TheoryData<string> Unusable => [$"\"{new string('x', SagaLimits.MaxDocumentBytes)}\"", """{"a":["\ud800"]}""", """{"\udc00":1}""", $"{new string('[', 49)}{new string(']', 49)}"];
+    public static TheoryData<string> Unusable =>
+        [
+            $"\"{new string('x', SagaLimits.MaxDocumentBytes)}\"",
+            """{"a":["\ud800"]}""",
+            """{"\udc00":1}""",
+            $"{new string('[', 49)}{new string(']', 49)}",
+        ];
 
     [Theory]
     [MemberData(nameof(Unusable))]
@@ -287,33 +375,81 @@ public sealed class SagaDriverTests
     public void The_deepest_that_is_kept_is_read_again()
     {
         var driver = Started(out var call);
-        using var document = JsonDocument.Parse($"{new string('[', 48)}{new string(']', 48)}", new JsonDocumentOptions { MaxDepth = 1_000 });
+        using var document = JsonDocument.Parse(
+            $"{new string('[', 48)}{new string(']', 48)}",
+            new JsonDocumentOptions { MaxDepth = 1_000 }
+        );
         driver.Answered(call, new SagaCallResult(SagaCallStatus.Completed, document.RootElement, ""));
 
-        Assert.Equal(document.RootElement.GetRawText(), Assert.IsType<SagaEvent.StepCompleted>(SagaJson.Decode(Next<SagaEffect.Append>(driver).Rows[0].Span)).Output.GetRawText());
+        Assert.Equal(
+            document.RootElement.GetRawText(),
+            Assert
+                .IsType<SagaEvent.StepCompleted>(SagaJson.Decode(Next<SagaEffect.Append>(driver).Rows[0].Span))
+                .Output.GetRawText()
+        );
     }
 
-    private static SagaDefinition Definition { get; } = new(
-        "made", 1, [new SagaStep("one", "made", "do", null, SagaStepKind.Pivot, null, TimeSpan.FromSeconds(1), SagaRetry.Default, null, default)], null);
+    private static SagaDefinition Definition { get; } =
+        new(
+            "made",
+            1,
+            [
+                new SagaStep(
+                    "one",
+                    "made",
+                    "do",
+                    null,
+                    SagaStepKind.Pivot,
+                    null,
+                    TimeSpan.FromSeconds(1),
+                    SagaRetry.Default,
+                    null,
+                    default
+                ),
+            ],
+            null
+        );
 
     private static SagaState Full()
     {
-        var state = SagaState.Of(Definition,
-            [new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
-                new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1))]);
+        var state = SagaState.Of(
+            Definition,
+            [
+                new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
+                new SagaEvent.StepScheduled(Now, "one", JsonSerializer.SerializeToElement(1)),
+            ]
+        );
         while (!state.IsLogFull)
-            state = state.Apply(new SagaEvent.Operator(Now, state.IsPaused ? SagaOperatorAction.Resume : SagaOperatorAction.Pause, null, "a", "b", default));
+            state = state.Apply(
+                new SagaEvent.Operator(
+                    Now,
+                    state.IsPaused ? SagaOperatorAction.Resume : SagaOperatorAction.Pause,
+                    null,
+                    "a",
+                    "b",
+                    default
+                )
+            );
         return state;
     }
 
     private static SagaDriver NewDriver() => new("s", () => 0.5);
 
-    private static string NameOf(ReadOnlyMemory<byte> row) => JsonSerializer.Deserialize<JsonElement>(row.Span).GetProperty("event").GetString()!;
+    private static string NameOf(ReadOnlyMemory<byte> row) =>
+        JsonSerializer.Deserialize<JsonElement>(row.Span).GetProperty("event").GetString()!;
 
     private static T Next<T>(SagaDriver driver)
         where T : SagaEffect => Assert.IsType<T>(driver.Next(Now)[0]);
 
-    private SagaProposal Start(int input) => SagaProposal.Start("s", Definition, isVersionFixed: true, JsonSerializer.SerializeToElement(input), null, _verdicts.Add);
+    private SagaProposal Start(int input) =>
+        SagaProposal.Start(
+            "s",
+            Definition,
+            isVersionFixed: true,
+            JsonSerializer.SerializeToElement(input),
+            null,
+            _verdicts.Add
+        );
 
     private SagaDriver Loaded(SagaDriver driver)
     {

@@ -10,7 +10,11 @@ public sealed class SagaReasonTests
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private static readonly SagaDefinition Definition = new(
-        "made", 1, [Step("one", "undo", SagaStepKind.Compensatable), Step("two", null, SagaStepKind.Retriable)], null);
+        "made",
+        1,
+        [Step("one", "undo", SagaStepKind.Compensatable), Step("two", null, SagaStepKind.Retriable)],
+        null
+    );
 
     [Fact]
     public void Who_was_stuck_on_the_way_back_says_in_the_end_why_he_turned_back()
@@ -18,11 +22,23 @@ public sealed class SagaReasonTests
         var state = Begun(
             new SagaEvent.CancelRequested(Now, "ada", "too late"),
             new SagaEvent.UndoScheduled(Now, "one"),
-            new SagaEvent.AttemptFailed(Now, "one", IsUndo: true, 20, "answered 503", Now, IsExhausted: true, IsBug: false),
-            new SagaEvent.Stuck(Now, "one", "answered 503"));
+            new SagaEvent.AttemptFailed(
+                Now,
+                "one",
+                IsUndo: true,
+                20,
+                "answered 503",
+                Now,
+                IsExhausted: true,
+                IsBug: false
+            ),
+            new SagaEvent.Stuck(Now, "one", "answered 503")
+        );
         Assert.Equal("one: answered 503", state.WhyHere(Now));
 
-        state = state.Apply(Done(SagaOperatorAction.MarkUndone, "one", "by hand")).Apply(new SagaEvent.Ended(Now, SagaStatus.Compensated));
+        state = state
+            .Apply(Done(SagaOperatorAction.MarkUndone, "one", "by hand"))
+            .Apply(new SagaEvent.Ended(Now, SagaStatus.Compensated));
 
         Assert.Equal("cancelled by ada: too late", state.WhyHere(Now));
     }
@@ -33,10 +49,13 @@ public sealed class SagaReasonTests
         var state = Begun(
             new SagaEvent.StepCompleted(Now, "one", default),
             new SagaEvent.StepScheduled(Now, "two", default),
-            new SagaEvent.Stuck(Now, "two", "there is no such service"));
+            new SagaEvent.Stuck(Now, "two", "there is no such service")
+        );
         Assert.Equal("two: there is no such service", state.WhyHere(Now));
 
-        state = state.Apply(Done(SagaOperatorAction.Skip, "two", "by hand")).Apply(new SagaEvent.Ended(Now, SagaStatus.Completed));
+        state = state
+            .Apply(Done(SagaOperatorAction.Skip, "two", "by hand"))
+            .Apply(new SagaEvent.Ended(Now, SagaStatus.Completed));
 
         Assert.Null(state.WhyHere(Now));
     }
@@ -51,16 +70,34 @@ public sealed class SagaReasonTests
     public void What_is_refused_is_named_as_answers_name_it()
     {
         var state = Begun(new SagaEvent.CancelRequested(Now, "ada", ""), new SagaEvent.UndoScheduled(Now, "one"));
-        Assert.Contains("step 'two' is notStarted, and the saga is going back", SagaMachine.WhyNot(state, SagaOperatorAction.Skip, "two")!.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "step 'two' is notStarted, and the saga is going back",
+            SagaMachine.WhyNot(state, SagaOperatorAction.Skip, "two")!.Detail,
+            StringComparison.Ordinal
+        );
 
-        state = state.Apply(new SagaEvent.UndoCompleted(Now, "one", default)).Apply(new SagaEvent.Ended(Now, SagaStatus.Compensated));
-        Assert.Contains("the saga has ended: compensated", SagaMachine.WhyNot(state, SagaOperatorAction.Close, null)!.Detail, StringComparison.Ordinal);
+        state = state
+            .Apply(new SagaEvent.UndoCompleted(Now, "one", default))
+            .Apply(new SagaEvent.Ended(Now, SagaStatus.Compensated));
+        Assert.Contains(
+            "the saga has ended: compensated",
+            SagaMachine.WhyNot(state, SagaOperatorAction.Close, null)!.Detail,
+            StringComparison.Ordinal
+        );
     }
 
-    private static SagaState Begun(params SagaEvent[] rows) => SagaState.Of(
-        Definition, [new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)), new SagaEvent.StepScheduled(Now, "one", default), .. rows]);
+    private static SagaState Begun(params SagaEvent[] rows) =>
+        SagaState.Of(
+            Definition,
+            [
+                new SagaEvent.Started(Now, "s", "made", 1, JsonSerializer.SerializeToElement(1)),
+                new SagaEvent.StepScheduled(Now, "one", default),
+                .. rows,
+            ]
+        );
 
-    private static SagaEvent.Operator Done(SagaOperatorAction action, string? step, string reason) => new(Now, action, step, "ada", reason, default);
+    private static SagaEvent.Operator Done(SagaOperatorAction action, string? step, string reason) =>
+        new(Now, action, step, "ada", reason, default);
 
     private static SagaStep Step(string name, string? compensation, SagaStepKind kind) =>
         new(name, "made", "do", compensation, kind, null, TimeSpan.FromSeconds(1), SagaRetry.Default, null, default);

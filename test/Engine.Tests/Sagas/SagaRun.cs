@@ -3,7 +3,9 @@ using GrainDb.Engine.Sagas;
 
 namespace GrainDb.Engine.Tests.Sagas;
 
-/// <summary>Drives one saga as its host does, against <see cref="SagaServices"/>, with crashes and cancels drawn from a seed.</summary>
+/// <summary>
+/// Drives one saga as its host does, against <see cref="SagaServices"/>, with crashes and cancels drawn from a seed.
+/// </summary>
 internal sealed class SagaRun
 {
     private const int MaxRounds = 20_000;
@@ -18,7 +20,15 @@ internal sealed class SagaRun
         _definition = definition;
         _random = new Random(seed);
         Services = new SagaServices(_random);
-        Rows.Add(new SagaEvent.Started(_now, "s-1", definition.Name, definition.Version, JsonSerializer.SerializeToElement(new { amount = 1 })));
+        Rows.Add(
+            new SagaEvent.Started(
+                _now,
+                "s-1",
+                definition.Name,
+                definition.Version,
+                JsonSerializer.SerializeToElement(new { amount = 1 })
+            )
+        );
     }
 
     public List<SagaEvent> Rows { get; } = [];
@@ -42,7 +52,8 @@ internal sealed class SagaRun
         }
     }
 
-    public string Describe() => string.Join(", ", Rows.Select(row => row.ToString())) + $" effects {Services.Describe()}";
+    public string Describe() =>
+        string.Join(", ", Rows.Select(row => row.ToString())) + $" effects {Services.Describe()}";
 
     private void Turn(SagaState state)
     {
@@ -55,7 +66,13 @@ internal sealed class SagaRun
             return;
         }
 
-        foreach (var action in SagaMachine.Next(state, _now, _answers.Select(answer => answer.Call.Step.Step.Name).ToHashSet()))
+        foreach (
+            var action in SagaMachine.Next(
+                state,
+                _now,
+                _answers.Select(answer => answer.Call.Step.Step.Name).ToHashSet()
+            )
+        )
         {
             switch (action)
             {

@@ -39,6 +39,8 @@ internal sealed class SagaServices(Random random)
             return new(SagaCallStatus.Rejected, default, "it was undone before");
         if (!_done.ContainsKey(name))
             _done[name] = call.Step.Step.Kind == SagaStepKind.Retriable || random.Next(5) != 0;
-        return _done[name] ? new(SagaCallStatus.Completed, default, "") : new(SagaCallStatus.Rejected, default, "no stock");
+        return _done[name]
+            ? new(SagaCallStatus.Completed, default, "")
+            : new(SagaCallStatus.Rejected, default, "no stock");
     }
 }

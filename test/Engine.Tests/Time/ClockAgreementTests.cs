@@ -70,7 +70,10 @@ public sealed class ClockAgreementTests
         AssertNear(Start);
     }
 
-    /// <summary>Its log has timestamps of when the clocks were wrong; the others slept then. They follow, so that all of them can go on.</summary>
+    /// <summary>
+    /// Its log has timestamps of when the clocks were wrong; the others slept then. They follow, so that all of them
+    /// can go on.
+    /// </summary>
     [Fact]
     public void Nodes_follow_timestamps_that_one_of_them_gave_out()
     {
@@ -92,33 +95,38 @@ public sealed class ClockAgreementTests
         Assert.Null(WriteRefusal.WhyNotWrite(_nodes["a"].Clock));
     }
 
-    /// <summary>Any minority jumps anywhere, is set right, and the majority jumps too: no node refuses another for longer than a round, and time never goes back.</summary>
+    /// <summary>
+    /// Any minority jumps anywhere, is set right, and the majority jumps too: no node refuses another for longer than a
+    /// round, and time never goes back.
+    /// </summary>
     [Fact]
     public void Whatever_wall_clocks_do_nodes_with_a_majority_accept_each_other_after_a_round() =>
-        Gen.Select(Gen.Int[0, 2], Gen.Int[-100_000, 80_000], Gen.Bool, Gen.Int[0, 5_000]).Array[1, 30].Sample(steps =>
-        {
-            var test = new ClockAgreementTests();
-            var common = TimeSpan.Zero;
-            var elapsed = TimeSpan.Zero;
-            var last = test._nodes.ToDictionary(node => node.Key, node => node.Value.Clock.Now());
-            foreach (var (node, seconds, isAll, milliseconds) in steps)
+        Gen.Select(Gen.Int[0, 2], Gen.Int[-100_000, 80_000], Gen.Bool, Gen.Int[0, 5_000])
+            .Array[1, 30]
+            .Sample(steps =>
             {
-                var offset = TimeSpan.FromSeconds(seconds);
-                common = isAll ? offset : common;
-                foreach (var name in Names)
-                    test._nodes[name].SetWall(Start + elapsed + (name == Names[node] ? offset : common));
-                elapsed += TimeSpan.FromMilliseconds(milliseconds);
-                test.Advance(TimeSpan.FromMilliseconds(milliseconds));
-                test.Compare();
-                test.AssertAccepted();
-                foreach (var name in Names)
+                var test = new ClockAgreementTests();
+                var common = TimeSpan.Zero;
+                var elapsed = TimeSpan.Zero;
+                var last = test._nodes.ToDictionary(node => node.Key, node => node.Value.Clock.Now());
+                foreach (var (node, seconds, isAll, milliseconds) in steps)
                 {
-                    var now = test._nodes[name].Clock.Now();
-                    Assert.True(now > last[name]);
-                    last[name] = now;
+                    var offset = TimeSpan.FromSeconds(seconds);
+                    common = isAll ? offset : common;
+                    foreach (var name in Names)
+                        test._nodes[name].SetWall(Start + elapsed + (name == Names[node] ? offset : common));
+                    elapsed += TimeSpan.FromMilliseconds(milliseconds);
+                    test.Advance(TimeSpan.FromMilliseconds(milliseconds));
+                    test.Compare();
+                    test.AssertAccepted();
+                    foreach (var name in Names)
+                    {
+                        var now = test._nodes[name].Clock.Now();
+                        Assert.True(now > last[name]);
+                        last[name] = now;
+                    }
                 }
-            }
-        });
+            });
 
     private void SetAll(TimeSpan ahead)
     {
@@ -138,7 +146,11 @@ public sealed class ClockAgreementTests
         foreach (var node in Names.Concat(Names).Select(name => _nodes[name]))
         {
             foreach (var other in _nodes.Values.Where(other => other != node))
-                node.Agreement.Note(other.Name, ClockAgreement.Read(other.Clocks, other.Time), node.Clocks.GetTimestamp());
+                node.Agreement.Note(
+                    other.Name,
+                    ClockAgreement.Read(other.Clocks, other.Time),
+                    node.Clocks.GetTimestamp()
+                );
             node.Verdict = node.Agreement.Conclude([.. Names.Where(name => name != node.Name)], mayBegin: true);
         }
     }
@@ -153,7 +165,9 @@ public sealed class ClockAgreementTests
     }
 
     private void AssertNear(DateTimeOffset time) =>
-        Assert.All(_nodes.Values, node => Assert.True((node.Time.GetUtcNow() - time).Duration() <= MaxOffset, $"{node.Name}: {node.Time.GetUtcNow()}"));
+        Assert.All(_nodes.Values, node =>
+            Assert.True((node.Time.GetUtcNow() - time).Duration() <= MaxOffset, $"{node.Name}: {node.Time.GetUtcNow()}")
+        );
 
     private sealed class Node
     {

@@ -12,43 +12,74 @@ public sealed class ClockComparisonProperties
     private static readonly TimeSpan Now = TimeSpan.FromSeconds(100);
     private const int MaxNodes = 12;
 
-    /// <summary>A clock that is right is wrong by less than an eighth of the offset, so that two of them and their median are well within it.</summary>
+    /// <summary>
+    /// A clock that is right is wrong by less than an eighth of the offset, so that two of them and their median are
+    /// well within it.
+    /// </summary>
     private static readonly Gen<double> Right = Gen.Double[-30, 30];
 
-    private static readonly Gen<double> Wrong = Gen.OneOf(Gen.Double[2_000, 100_000_000], Gen.Double[-100_000_000, -2_000]);
+    private static readonly Gen<double> Wrong = Gen.OneOf(
+        Gen.Double[2_000, 100_000_000],
+        Gen.Double[-100_000_000, -2_000]
+    );
 
     /// <summary>How long an answer took, and in which part of that time the other clock was read.</summary>
-    private static readonly Gen<(double Milliseconds, double Part)> Trip = Gen.Select(Gen.Double[0, 800], Gen.Double[0, 1]);
+    private static readonly Gen<(double Milliseconds, double Part)> Trip = Gen.Select(
+        Gen.Double[0, 800],
+        Gen.Double[0, 1]
+    );
 
-    /// <summary>Whichever minority is wrong, by whatever, and however long answers take: the wrong ones are found, no other is called wrong, and the time is right.</summary>
+    /// <summary>
+    /// Whichever minority is wrong, by whatever, and however long answers take: the wrong ones are found, no other is
+    /// called wrong, and the time is right.
+    /// </summary>
     [Fact]
     public void A_minority_of_wrong_clocks_is_found_and_not_followed() =>
-        Gen.Select(Gen.Int[1, 4], Gen.Bool).SelectMany((wrong, isOwnWrong) =>
-            Gen.Select(Wrong.Array[wrong], Right.Array[wrong + 1, wrong + 4], Trip.Array[MaxNodes], (off, right, trips) => (off, right, trips, isOwnWrong))).Sample(run =>
-        {
-            double[] offsets = run.isOwnWrong ? [.. run.off, .. run.right] : [.. run.right, .. run.off];
-            var verdict = Compare(offsets, run.trips);
+        Gen.Select(Gen.Int[1, 4], Gen.Bool)
+            .SelectMany(
+                (wrong, isOwnWrong) =>
+                    Gen.Select(
+                        Wrong.Array[wrong],
+                        Right.Array[wrong + 1, wrong + 4],
+                        Trip.Array[MaxNodes],
+                        (off, right, trips) => (off, right, trips, isOwnWrong)
+                    )
+            )
+            .Sample(run =>
+            {
+                double[] offsets = run.isOwnWrong ? [.. run.off, .. run.right] : [.. run.right, .. run.off];
+                var verdict = Compare(offsets, run.trips);
 
-            Assert.Equal(
-                Enumerable.Range(0, offsets.Length).Where(node => run.off.Contains(offsets[node])).Select(Name),
-                verdict.Off.Select(off => off.Node).Order(StringComparer.Ordinal));
-            Assert.All(verdict.Off, off => Assert.Equal(offsets[int.Parse(off.Node, CultureInfo.InvariantCulture)], off.Ahead.TotalMilliseconds, tolerance: 900));
-            Assert.NotNull(verdict.Agreed);
-            var tolerance = run.isOwnWrong ? 30 + (MaxOffset.TotalMilliseconds / 2) + 900 : 31;
-            Assert.Equal(0, (verdict.Agreed.Value - Truth - Now).TotalMilliseconds, tolerance);
-        });
+                Assert.Equal(
+                    Enumerable.Range(0, offsets.Length).Where(node => run.off.Contains(offsets[node])).Select(Name),
+                    verdict.Off.Select(off => off.Node).Order(StringComparer.Ordinal)
+                );
+                Assert.All(verdict.Off, off =>
+                    Assert.Equal(
+                        offsets[int.Parse(off.Node, CultureInfo.InvariantCulture)],
+                        off.Ahead.TotalMilliseconds,
+                        tolerance: 900
+                    )
+                );
+                Assert.NotNull(verdict.Agreed);
+                var tolerance = run.isOwnWrong ? 30 + (MaxOffset.TotalMilliseconds / 2) + 900 : 31;
+                Assert.Equal(0, (verdict.Agreed.Value - Truth - Now).TotalMilliseconds, tolerance);
+            });
 
     /// <summary>Half of the clocks against the other half: nobody can say which is right.</summary>
     [Fact]
     public void Without_a_majority_nobody_is_off_and_there_is_no_time() =>
-        Gen.Select(Gen.Int[1, 3], Wrong, Trip.Array[MaxNodes]).Sample((half, off, trips) =>
-        {
-            var verdict = Compare([.. Enumerable.Repeat(0.0, half), .. Enumerable.Repeat(off, half)], trips);
-            Assert.Null(verdict.Agreed);
-            Assert.Empty(verdict.Off);
-            Assert.Equal(half * 2, verdict.Offsets.Count);
-            Assert.False(verdict.LacksAnswers);
-        });
+        Gen.Select(Gen.Int[1, 3], Wrong, Trip.Array[MaxNodes])
+            .Sample(
+                (half, off, trips) =>
+                {
+                    var verdict = Compare([.. Enumerable.Repeat(0.0, half), .. Enumerable.Repeat(off, half)], trips);
+                    Assert.Null(verdict.Agreed);
+                    Assert.Empty(verdict.Off);
+                    Assert.Equal(half * 2, verdict.Offsets.Count);
+                    Assert.False(verdict.LacksAnswers);
+                }
+            );
 
     [Fact]
     public void Two_right_clocks_do_not_differ_because_the_other_nodes_answer_too_slowly()
@@ -101,11 +132,15 @@ public sealed class ClockComparisonProperties
         TimeSpan OffsetOf(string node, TimeSpan now)
         {
             var offsets = comparison.Judge(Truth + now, now, now, ["1"]).Offsets;
-            return offsets.Single(offset => offset.Node == node).Ahead - offsets.Single(offset => offset.Node == "0").Ahead;
+            return offsets.Single(offset => offset.Node == node).Ahead
+                - offsets.Single(offset => offset.Node == "0").Ahead;
         }
     }
 
-    /// <summary>On a busy machine nobody may answer for a while: a node that went by the others' old readings would hold its own right clock for wrong.</summary>
+    /// <summary>
+    /// On a busy machine nobody may answer for a while: a node that went by the others' old readings would hold its own
+    /// right clock for wrong.
+    /// </summary>
     [Fact]
     public void What_others_said_before_the_own_clock_was_set_does_not_count_against_it()
     {
@@ -146,10 +181,23 @@ public sealed class ClockComparisonProperties
         var comparison = new ClockComparison(Name(0), MaxOffset);
         for (var node = 1; node < offsets.Length; node++)
         {
-            var (asked, took) = (Now - TimeSpan.FromMilliseconds(trips[node].Milliseconds), TimeSpan.FromMilliseconds(trips[node].Milliseconds));
-            comparison.Note(Name(node), Truth + asked + (took * trips[node].Part) + TimeSpan.FromMilliseconds(offsets[node]), asked, Now);
+            var (asked, took) = (
+                Now - TimeSpan.FromMilliseconds(trips[node].Milliseconds),
+                TimeSpan.FromMilliseconds(trips[node].Milliseconds)
+            );
+            comparison.Note(
+                Name(node),
+                Truth + asked + (took * trips[node].Part) + TimeSpan.FromMilliseconds(offsets[node]),
+                asked,
+                Now
+            );
         }
 
-        return comparison.Judge(Truth + Now + TimeSpan.FromMilliseconds(offsets[0]), Now, Now, [.. Enumerable.Range(1, offsets.Length - 1).Select(Name)]);
+        return comparison.Judge(
+            Truth + Now + TimeSpan.FromMilliseconds(offsets[0]),
+            Now,
+            Now,
+            [.. Enumerable.Range(1, offsets.Length - 1).Select(Name)]
+        );
     }
 }

@@ -18,74 +18,87 @@ public sealed class HybridLogicalClockProperties
         SetPhysical,
     }
 
-    private static readonly Gen<(Step Step, int OffsetMilliseconds, int Counter)[]> Histories =
-        Gen.Select(Gen.Enum<Step>(), Gen.Int[-2_000, 2_000], Gen.Int[0, ushort.MaxValue]).Array[1, 60];
+    private static readonly Gen<(Step Step, int OffsetMilliseconds, int Counter)[]> Histories = Gen.Select(
+        Gen.Enum<Step>(),
+        Gen.Int[-2_000, 2_000],
+        Gen.Int[0, ushort.MaxValue]
+    ).Array[1, 60];
 
     /// <summary>Against a plain model of the rules: any history of steps, physical time going both ways.</summary>
     [Fact]
-    public void Any_history_follows_the_rules() => Histories.Sample(history =>
-    {
-        var time = new FakeTimeProvider(Start);
-        var clock = new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset);
-        var physical = Start.ToUnixTimeMilliseconds();
-        ulong last = 0;
-        var refused = 0;
-        foreach (var (step, offset, counter) in history)
+    public void Any_history_follows_the_rules() =>
+        Histories.Sample(history =>
         {
-            var remote = Timestamp.FromParts(Start.ToUnixTimeMilliseconds() + offset, (ushort)counter);
-            switch (step)
+            var time = new FakeTimeProvider(Start);
+            var clock = new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset);
+            var physical = Start.ToUnixTimeMilliseconds();
+            ulong last = 0;
+            var refused = 0;
+            foreach (var (step, offset, counter) in history)
             {
-                case Step.Now:
-                    var now = clock.Now().Value;
-                    Assert.True(now > last, "strictly increasing");
-                    Assert.Equal(Math.Max(last + 1, (ulong)physical << 16), now);
-                    last = now;
-                    break;
-                case Step.Receive:
-                    var acceptable = remote.Value <= last || remote.Milliseconds - physical <= 250;
-                    Assert.Equal(acceptable, clock.TryReceive(remote));
-                    last = acceptable ? Math.Max(last, remote.Value) : last;
-                    refused += acceptable ? 0 : 1;
-                    break;
-                case Step.Restore:
-                    clock.Restore(remote);
-                    last = Math.Max(last, remote.Value);
-                    break;
-                case Step.SetPhysical:
-                    physical = Start.ToUnixTimeMilliseconds() + offset;
-                    time.AdjustTime(DateTimeOffset.FromUnixTimeMilliseconds(physical));
-                    break;
-            }
+                var remote = Timestamp.FromParts(Start.ToUnixTimeMilliseconds() + offset, (ushort)counter);
+                switch (step)
+                {
+                    case Step.Now:
+                        var now = clock.Now().Value;
+                        Assert.True(now > last, "strictly increasing");
+                        Assert.Equal(Math.Max(last + 1, (ulong)physical << 16), now);
+                        last = now;
+                        break;
+                    case Step.Receive:
+                        var acceptable = remote.Value <= last || remote.Milliseconds - physical <= 250;
+                        Assert.Equal(acceptable, clock.TryReceive(remote));
+                        last = acceptable ? Math.Max(last, remote.Value) : last;
+                        refused += acceptable ? 0 : 1;
+                        break;
+                    case Step.Restore:
+                        clock.Restore(remote);
+                        last = Math.Max(last, remote.Value);
+                        break;
+                    case Step.SetPhysical:
+                        physical = Start.ToUnixTimeMilliseconds() + offset;
+                        time.AdjustTime(DateTimeOffset.FromUnixTimeMilliseconds(physical));
+                        break;
+                }
 
-            Assert.Equal(last, clock.Last.Value);
-            Assert.Equal(refused, clock.RefusedCount);
-        }
-    });
+                Assert.Equal(last, clock.Last.Value);
+                Assert.Equal(refused, clock.RefusedCount);
+            }
+        });
 
     /// <summary>
-    /// Nodes with skewed clocks that exchange messages: whatever happened before has the smaller timestamp, and the node
-    /// beyond the offset is refused by all others while it does not drag them along.
+    /// Nodes with skewed clocks that exchange messages: whatever happened before has the smaller timestamp, and the
+    /// node beyond the offset is refused by all others while it does not drag them along.
     /// </summary>
     [Fact]
     public void Happened_before_is_smaller_across_nodes() =>
-        Gen.Select(Gen.Int[-120, 120].Array[3], Gen.Select(Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 5]).Array[1, 100]).Sample((skews, messages) =>
-        {
-            var times = Array.ConvertAll(skews, skew => new FakeTimeProvider(Start.AddMilliseconds(skew)));
-            var clocks = Array.ConvertAll(times, time => new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset));
-            var broken = new HybridLogicalClock(new FakeTimeProvider(Start.AddHours(1)), HybridLogicalClock.DefaultMaxOffset);
-            foreach (var (from, to, elapsed) in messages)
-            {
-                foreach (var time in times)
-                    time.Advance(TimeSpan.FromMilliseconds(elapsed));
-                var sent = clocks[from].Now();
-                Assert.True(clocks[to].TryReceive(sent));
-                Assert.False(clocks[to].TryReceive(broken.Now()));
-                Assert.True(clocks[to].Now() > sent);
-            }
+        Gen.Select(Gen.Int[-120, 120].Array[3], Gen.Select(Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 5]).Array[1, 100])
+            .Sample(
+                (skews, messages) =>
+                {
+                    var times = Array.ConvertAll(skews, skew => new FakeTimeProvider(Start.AddMilliseconds(skew)));
+                    var clocks = Array.ConvertAll(times, time => new HybridLogicalClock(
+                        time,
+                        HybridLogicalClock.DefaultMaxOffset
+                    ));
+                    var broken = new HybridLogicalClock(
+                        new FakeTimeProvider(Start.AddHours(1)),
+                        HybridLogicalClock.DefaultMaxOffset
+                    );
+                    foreach (var (from, to, elapsed) in messages)
+                    {
+                        foreach (var time in times)
+                            time.Advance(TimeSpan.FromMilliseconds(elapsed));
+                        var sent = clocks[from].Now();
+                        Assert.True(clocks[to].TryReceive(sent));
+                        Assert.False(clocks[to].TryReceive(broken.Now()));
+                        Assert.True(clocks[to].Now() > sent);
+                    }
 
-            var fastest = times.Max(time => time.GetUtcNow().ToUnixTimeMilliseconds());
-            Assert.All(clocks, clock => Assert.True(clock.Last.Milliseconds <= fastest));
-        });
+                    var fastest = times.Max(time => time.GetUtcNow().ToUnixTimeMilliseconds());
+                    Assert.All(clocks, clock => Assert.True(clock.Last.Milliseconds <= fastest));
+                }
+            );
 
     [Fact]
     public void Concurrent_callers_get_distinct_timestamps_in_rising_order()
@@ -95,16 +108,19 @@ public sealed class HybridLogicalClockProperties
         var time = new FakeTimeProvider(Start);
         var clock = new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset);
         var given = new Timestamp[Callers][];
-        var threads = Enumerable.Range(0, Callers).Select(caller => new Thread(() =>
-        {
-            var own = given[caller] = new Timestamp[PerCaller];
-            for (var i = 0; i < PerCaller; i++)
+        var threads = Enumerable
+            .Range(0, Callers)
+            .Select(caller => new Thread(() =>
             {
-                own[i] = clock.Now();
-                if (i % 16 == caller)
-                    clock.TryReceive(own[i].Add(TimeSpan.FromMilliseconds(i % 300)));
-            }
-        })).ToArray();
+                var own = given[caller] = new Timestamp[PerCaller];
+                for (var i = 0; i < PerCaller; i++)
+                {
+                    own[i] = clock.Now();
+                    if (i % 16 == caller)
+                        clock.TryReceive(own[i].Add(TimeSpan.FromMilliseconds(i % 300)));
+                }
+            }))
+            .ToArray();
         Array.ForEach(threads, thread => thread.Start());
         for (var back = 0; back < 100; back++)
             time.AdjustTime(Start.AddMilliseconds(-back));
@@ -115,7 +131,9 @@ public sealed class HybridLogicalClockProperties
         Assert.Equal(clock.Last.Next, clock.Now());
     }
 
-    /// <summary>A receive that races with callers of Now must not be lost to them: it lifts the clock or is refused.</summary>
+    /// <summary>
+    /// A receive that races with callers of Now must not be lost to them: it lifts the clock or is refused.
+    /// </summary>
     [Fact]
     public void A_received_timestamp_is_not_lost_to_concurrent_callers()
     {

@@ -1,6 +1,9 @@
 namespace GrainDb.Engine.Tests.Time;
 
-/// <summary>The clocks of one machine: the monotonic one goes on with <see cref="Advance"/>, the wall clock too, and may be set to anything.</summary>
+/// <summary>
+/// The clocks of one machine: the monotonic one goes on with <see cref="Advance"/>, the wall clock too, and may be set
+/// to anything.
+/// </summary>
 internal sealed class MachineClocks(DateTimeOffset wall) : TimeProvider
 {
     private TimeSpan _elapsed;

@@ -25,7 +25,10 @@ public sealed class TimeBudgetTests
     [InlineData(100, 75)]
     [InlineData(0, 0)]
     public void Another_node_leaves_time_for_its_answer(int left, int callee) =>
-        Assert.Equal(TimeSpan.FromMilliseconds(callee), new TimeBudget(_time, TimeSpan.FromMilliseconds(left)).LeftForCallee);
+        Assert.Equal(
+            TimeSpan.FromMilliseconds(callee),
+            new TimeBudget(_time, TimeSpan.FromMilliseconds(left)).LeftForCallee
+        );
 
     [Fact]
     public async Task A_pause_that_would_use_it_up_is_not_made()

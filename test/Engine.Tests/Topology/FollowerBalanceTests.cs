@@ -7,7 +7,9 @@ namespace GrainDb.Engine.Tests.Topology;
 
 public sealed class FollowerBalanceTests
 {
-    /// <remarks>A node holds each range once at most. What is too much for a heavy one is shared by the others.</remarks>
+    /// <remarks>
+    /// A node holds each range once at most. What is too much for a heavy one is shared by the others.
+    /// </remarks>
     [Theory]
     [InlineData(40, new[] { 1.0, 1, 1, 1 }, new[] { 30, 30, 30, 30 })]
     [InlineData(70, new[] { 1.0, 1, 1, 1, 1, 1, 1 }, new[] { 30, 30, 30, 30, 30, 30, 30 })]
@@ -21,7 +23,9 @@ public sealed class FollowerBalanceTests
         var targets = Even(ring, before, [.. before.Select(range => range.ToArray())]);
 
         var replicas = targets.SelectMany(target => target).CountBy(name => name).ToDictionary();
-        Assert.All(shares.Index(), share => Assert.InRange(replicas[$"n{share.Index}"], (share.Item * 0.9) - 1, (share.Item * 1.1) + 1));
+        Assert.All(shares.Index(), share =>
+            Assert.InRange(replicas[$"n{share.Index}"], (share.Item * 0.9) - 1, (share.Item * 1.1) + 1)
+        );
         Assert.All(targets, target => Assert.Equal(3, target.Distinct().Count()));
         Assert.Equal(before.Select(range => range[0]), targets.Select(target => target[0]));
     }
@@ -39,14 +43,26 @@ public sealed class FollowerBalanceTests
 
     private static List<string[]> Even(HashRing ring, List<string[]> holders, List<string[]> wanted)
     {
-        FollowerBalance.Even(ring, [.. holders.Zip(wanted, (held, target) => ((IReadOnlyCollection<string>)held, target))]);
+        FollowerBalance.Even(
+            ring,
+            [.. holders.Zip(wanted, (held, target) => ((IReadOnlyCollection<string>)held, target))]
+        );
         return wanted;
     }
 
     /// <summary>As keyspaces of one range each, whose followers chance puts somewhere.</summary>
     private static List<string[]> Place(HashRing ring, int count, Func<int, string[]> holders) =>
-    [
-        .. Enumerable.Range(0, count).Select(index => TargetPlacement
-            .Spread(ring, [new RingRange(new RangeId(index + 1), HashRing.Token($"range {index}"), holders(index))], 3)[0].ToArray()),
-    ];
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(index =>
+                    TargetPlacement
+                        .Spread(
+                            ring,
+                            [new RingRange(new RangeId(index + 1), HashRing.Token($"range {index}"), holders(index))],
+                            3
+                        )[0]
+                        .ToArray()
+                ),
+        ];
 }

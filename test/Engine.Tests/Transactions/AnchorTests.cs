@@ -11,7 +11,8 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// <summary>A range that decides, with its own commit, on transactions that stand prepared elsewhere.</summary>
 public sealed class AnchorTests
 {
-    private static readonly TimeSpan Long = TransactionMemory.LongestLife + TransactionLimits.RetryWindow + TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Long =
+        TransactionMemory.LongestLife + TransactionLimits.RetryWindow + TimeSpan.FromSeconds(10);
 
     private readonly ParticipantRig _rig = new();
 
@@ -20,7 +21,9 @@ public sealed class AnchorTests
     {
         var (work, commit) = Committed();
         _rig.Range.Pass(Long);
-        _rig.Write(new RangeWrite([RangeRig.Put("b", "1")], 1) { Idempotency = new IdempotencyStamp("later", 1, default) }); // its record lets old memories go
+        _rig.Write(
+            new RangeWrite([RangeRig.Put("b", "1")], 1) { Idempotency = new IdempotencyStamp("later", 1, default) }
+        ); // its record lets old memories go
         for (var restarts = 0; restarts < 2; restarts++)
         {
             Assert.Null(_rig.Range.Replica.Transactions.Commits.Find(work.Transaction));
@@ -36,7 +39,10 @@ public sealed class AnchorTests
 
         Assert.Equal(0, _rig.Range.Leader.Decisions.Unsettled);
         Assert.Equal("1", _rig.Value("a"));
-        Assert.Equal((ErrorCode.OutcomeUnknown, Outcome.Unknown), Of(_rig.Decide(work, aborts: true, isPrepared: false).Failure));
+        Assert.Equal(
+            (ErrorCode.OutcomeUnknown, Outcome.Unknown),
+            Of(_rig.Decide(work, aborts: true, isPrepared: false).Failure)
+        );
     }
 
     [Fact]
@@ -46,7 +52,10 @@ public sealed class AnchorTests
         for (var i = 1; i < TransactionMemory.MaxUnsettledPerRange; i++)
         {
             var id = _rig.NewId();
-            var committing = _rig.BeginCommitForOthers(_rig.Work(id, id.Began, RangeRig.Put($"k{i % 100}", "1")), default);
+            var committing = _rig.BeginCommitForOthers(
+                _rig.Work(id, id.Began, RangeRig.Put($"k{i % 100}", "1")),
+                default
+            );
             if (i % 16 == 0)
                 Assert.Null(_rig.Flushed(committing).Failure?.Detail);
         }
@@ -136,13 +145,19 @@ public sealed class AnchorTests
     {
         var older = _rig.NewId();
         var (younger, _) = _rig.Prepared(RangeRig.Put("a", "1"));
-        var committing = _rig.BeginCommitForOthers(_rig.Work(older, older.Began, RangeRig.Put("a", "2")), Timestamp.Zero);
+        var committing = _rig.BeginCommitForOthers(
+            _rig.Work(older, older.Began, RangeRig.Put("a", "2")),
+            Timestamp.Zero
+        );
         Assert.False(committing.IsCompleted);
         _rig.Abort(younger);
         Assert.Null(_rig.Flushed(committing).Failure?.Detail);
 
         var id = _rig.NewId();
-        var refused = _rig.CommitForOthers(_rig.Work(id, id.Began, RangeRig.Put("b", "2")), _rig.Now.Add(TimeSpan.FromSeconds(10)));
+        var refused = _rig.CommitForOthers(
+            _rig.Work(id, id.Began, RangeRig.Put("b", "2")),
+            _rig.Now.Add(TimeSpan.FromSeconds(10))
+        );
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), Of(refused.Failure));
     }
 
@@ -162,7 +177,10 @@ public sealed class AnchorTests
     public void One_that_only_reads_here_decides_nothing()
     {
         var id = _rig.NewId();
-        Assert.Equal(ErrorCode.InvalidRequest, _rig.CommitForOthers(_rig.Work(id, id.Began) with { ReadKeys = [Records.Key("a")] }).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            _rig.CommitForOthers(_rig.Work(id, id.Began) with { ReadKeys = [Records.Key("a")] }).Failure!.Code
+        );
     }
 
     [Fact]
@@ -206,7 +224,15 @@ public sealed class AnchorTests
             Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.CommitForOthers(next).Failure));
             Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Prepare(next).Failure));
             Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Commit(next).Failure));
-            Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), Of(_rig.Transact(new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("b", "1"), null)] }, id).Failure));
+            Assert.Equal(
+                (ErrorCode.KeyspaceNotFound, Outcome.NotApplied),
+                Of(
+                    _rig.Transact(
+                        new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("b", "1"), null)] },
+                        id
+                    ).Failure
+                )
+            );
             Assert.Equal(commit, _rig.CommitForOthers(work).CommitTimestamp);
             _rig.Restart();
         }
@@ -262,7 +288,15 @@ public sealed class AnchorTests
             var work = _rig.Work(first, _rig.Now, RangeRig.Put("a", "1"));
             Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), Of(_rig.Prepare(work).Failure));
             Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), Of(_rig.CommitForOthers(work).Failure));
-            Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), Of(_rig.Transact(new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] }, first).Failure));
+            Assert.Equal(
+                (ErrorCode.TransactionExpired, Outcome.NotApplied),
+                Of(
+                    _rig.Transact(
+                        new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] },
+                        first
+                    ).Failure
+                )
+            );
             _rig.Restart();
         }
 

@@ -58,7 +58,10 @@ public sealed class CommittingTests
         rig.Range.Flush();
 
         Assert.Null(winning.Answered().Failure);
-        Assert.Equal((ErrorCode.TransactionConflict, Outcome.NotApplied), (losing.Answered().Failure!.Code, losing.Answered().Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.TransactionConflict, Outcome.NotApplied),
+            (losing.Answered().Failure!.Code, losing.Answered().Failure!.Outcome)
+        );
     }
 
     [Fact]
@@ -69,8 +72,13 @@ public sealed class CommittingTests
         var snapshot = rig.Now;
         var skewed = rig.Work(b, snapshot, RangeRig.Put("y", "b"));
 
-        Assert.Null(rig.Commit(rig.Work(a, snapshot, RangeRig.Put("x", "a")) with { ReadKeys = [Records.Key("y")] }).Failure);
-        Assert.Equal(ErrorCode.TransactionConflict, rig.Commit(skewed with { ReadKeys = [Records.Key("x")] }).Failure!.Code);
+        Assert.Null(
+            rig.Commit(rig.Work(a, snapshot, RangeRig.Put("x", "a")) with { ReadKeys = [Records.Key("y")] }).Failure
+        );
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            rig.Commit(skewed with { ReadKeys = [Records.Key("x")] }).Failure!.Code
+        );
         Assert.Null(rig.Commit(skewed).Failure);
     }
 
@@ -81,7 +89,12 @@ public sealed class CommittingTests
         var id = rig.NewId();
         _ = rig.Range.Begin(RangeRig.Put("m5", "new"));
 
-        var committing = rig.BeginCommit(rig.Work(id, id.Began, RangeRig.Put("a", "1")) with { ReadIntervals = [new RoutingInterval("m"u8.ToArray(), "n"u8.ToArray())] });
+        var committing = rig.BeginCommit(
+            rig.Work(id, id.Began, RangeRig.Put("a", "1")) with
+            {
+                ReadIntervals = [new RoutingInterval("m"u8.ToArray(), "n"u8.ToArray())],
+            }
+        );
 
         Assert.Equal(ErrorCode.TransactionConflict, rig.Flushed(committing).Failure!.Code);
     }
@@ -159,12 +172,30 @@ public sealed class CommittingTests
         var work = rig.Work(id, id.Began, RangeRig.Put("a", "1"));
 
         Assert.Equal(ErrorCode.RangeMoved, rig.Commit(work with { Generation = 2 }).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, rig.Commit(work with { Transaction = TransactionId.None }).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            rig.Commit(work with { Transaction = TransactionId.None }).Failure!.Code
+        );
         Assert.Equal(ErrorCode.InvalidRequest, rig.Commit(work with { Writes = [] }).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, rig.Commit(work with { Writes = [work.Writes[0], work.Writes[0]] }).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, rig.Commit(work with { ReadTimestamp = rig.Now.Add(TimeSpan.FromSeconds(10)) }).Failure!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest, rig.Commit(work with { Idempotency = new IdempotencyStamp("", 1, default) }).Failure!.Code);
-        Assert.Equal(ErrorCode.TransactionTooLarge, rig.Commit(work with { ReadKeys = new ReadOnlyMemory<byte>[TransactionLimits.MaxReads + 1] }).Failure!.Code);
-        Assert.Equal(ErrorCode.ValueTooLarge, rig.Commit(work with { Writes = [RangeRig.Put("a", new string('x', 2000))] }).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            rig.Commit(work with { Writes = [work.Writes[0], work.Writes[0]] }).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            rig.Commit(work with { ReadTimestamp = rig.Now.Add(TimeSpan.FromSeconds(10)) }).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            rig.Commit(work with { Idempotency = new IdempotencyStamp("", 1, default) }).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.TransactionTooLarge,
+            rig.Commit(work with { ReadKeys = new ReadOnlyMemory<byte>[TransactionLimits.MaxReads + 1] }).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.ValueTooLarge,
+            rig.Commit(work with { Writes = [RangeRig.Put("a", new string('x', 2000))] }).Failure!.Code
+        );
     }
 }

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>The coordinator dies of its first call, of its second, and so on, until one run reaches its end: whatever it had asked before is still carried out.</summary>
+/// <summary>
+/// The coordinator dies of its first call, of its second, and so on, until one run reaches its end: whatever it had
+/// asked before is still carried out.
+/// </summary>
 public sealed class CrashPointTests
 {
     private const int MostCalls = 200;
@@ -18,7 +21,9 @@ public sealed class CrashPointTests
             Assert.True(calls < MostCalls, "the coordinator never came to its end");
             var (cluster, transaction, isFinished) = RunUntil(calls);
             Assert.True(cluster.Quiesce(), $"{calls} calls: intents stay");
-            Assert.Empty(HistoryCheck.Violations(cluster, [transaction]).Select(violation => $"{calls} calls: {violation}"));
+            Assert.Empty(
+                HistoryCheck.Violations(cluster, [transaction]).Select(violation => $"{calls} calls: {violation}")
+            );
             if (cluster.VersionsOf(transaction.Id).Any())
                 committed++;
             else
@@ -63,7 +68,10 @@ public sealed class CrashPointTests
             await one.CommitAsync(() => cluster.World.Now);
             isFinished = true;
         });
-        cluster.World.RunUntil(() => !node.Process.IsAlive || (isFinished && !cluster.IsUnfinished), TimeSpan.FromSeconds(10));
+        cluster.World.RunUntil(
+            () => !node.Process.IsAlive || (isFinished && !cluster.IsUnfinished),
+            TimeSpan.FromSeconds(10)
+        );
         return (cluster, one, node.Process.IsAlive);
     }
 }

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>A transaction that names no isolation gets the strictest that a keyspace which it touches has as its default.</summary>
+/// <summary>
+/// A transaction that names no isolation gets the strictest that a keyspace which it touches has as its default.
+/// </summary>
 public sealed class DefaultIsolationTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -24,13 +26,22 @@ public sealed class DefaultIsolationTests
     [InlineData(null, "ordered", "strict", true)]
     [InlineData(IsolationLevel.Snapshot, "strict", "strict", false)]
     [InlineData(IsolationLevel.Serializable, "ordered", "ordered", true)]
-    public void What_was_read_is_validated_where_any_keyspace_wants_it(IsolationLevel? isolation, string read, string written, bool isValidated)
+    public void What_was_read_is_validated_where_any_keyspace_wants_it(
+        IsolationLevel? isolation,
+        string read,
+        string written,
+        bool isValidated
+    )
     {
         _cluster.Put(read, "read", "1");
         var one = _node.Begin(isolation);
         Run(() => one.ReadAsync(read, "read"u8.ToArray(), Timeout, default).AsTask());
         _cluster.Put(read, "read", "2");
-        Assert.Null(Run(() => one.WriteAsync(written, ObservedTransaction.Put("written", "1", default), Timeout, default).AsTask()));
+        Assert.Null(
+            Run(() =>
+                one.WriteAsync(written, ObservedTransaction.Put("written", "1", default), Timeout, default).AsTask()
+            )
+        );
 
         var result = Run(() => one.CommitAsync(null, Timeout, default));
 
@@ -44,7 +55,15 @@ public sealed class DefaultIsolationTests
     public void A_scan_counts_as_read(IsolationLevel? isolation, string scanned, bool isValidated)
     {
         var one = _node.Begin(isolation);
-        var query = new ScanQuery("m"u8.ToArray(), "n"u8.ToArray(), Timestamp.Zero, 10, Reverse: false, KeysOnly: false, null);
+        var query = new ScanQuery(
+            "m"u8.ToArray(),
+            "n"u8.ToArray(),
+            Timestamp.Zero,
+            10,
+            Reverse: false,
+            KeysOnly: false,
+            null
+        );
         Assert.Empty(Run(() => one.ScanAsync(scanned, query, Timeout, default).AsTask()).Items);
         _cluster.Put(scanned, "m5", "1");
         Run(() => one.WriteAsync("ordered", ObservedTransaction.Put("a", "1", default), Timeout, default).AsTask());
@@ -62,11 +81,16 @@ public sealed class DefaultIsolationTests
             Writes = [new TransactWrite("ordered", ObservedTransaction.Put("a", "1", default), null)],
         };
         var result = default(TransactResult);
-        _node.Process.Start(async () => result = await new OneRequestTransaction(_node.Context, request).RunAsync(Timeout, CancellationToken.None));
+        _node.Process.Start(async () =>
+            result = await new OneRequestTransaction(_node.Context, request).RunAsync(Timeout, CancellationToken.None)
+        );
         Assert.True(_cluster.World.RunUntil(() => result is not null, Timeout));
 
         // The range that was read stands prepared, and locked, while the written one commits.
-        Assert.Equal([ModelKeyspace.Strict.Ranges[0].Id], _cluster.RangeOf("ordered", "a").Unsettled[result!.Transaction].Others);
+        Assert.Equal(
+            [ModelKeyspace.Strict.Ranges[0].Id],
+            _cluster.RangeOf("ordered", "a").Unsettled[result!.Transaction].Others
+        );
         Assert.True(_cluster.Quiesce());
         var record = Assert.Single(_cluster.VersionsOf(result.Transaction));
         Assert.Equal("a", Encoding.UTF8.GetString(record.Key));

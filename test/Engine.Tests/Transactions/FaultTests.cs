@@ -7,7 +7,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>Each deliberate error does what its name says: the promise that it breaks is kept without it and broken with it.</summary>
+/// <summary>
+/// Each deliberate error does what its name says: the promise that it breaks is kept without it and broken with it.
+/// </summary>
 public sealed class FaultTests
 {
     [Theory]
@@ -99,7 +101,10 @@ public sealed class FaultTests
         var id = rig.NewId();
         var prepared = rig.Now.Add(TimeSpan.FromMilliseconds(100));
 
-        Assert.Equal(holds, rig.CommitForOthers(rig.Work(id, id.Began, RangeRig.Put("a", "1")), prepared).CommitTimestamp > prepared);
+        Assert.Equal(
+            holds,
+            rig.CommitForOthers(rig.Work(id, id.Began, RangeRig.Put("a", "1")), prepared).CommitTimestamp > prepared
+        );
     }
 
     [Theory]
@@ -126,7 +131,11 @@ public sealed class FaultTests
         var old = rig.NewId(TimeSpan.FromSeconds(40));
 
         Assert.Equal(refused, rig.Prepare(rig.Work(old, rig.Now, RangeRig.Put("a", "1"))).Failure is not null);
-        Assert.Equal(refused, rig.Commit(rig.Work(rig.NewId(TimeSpan.FromSeconds(40)), rig.Now, RangeRig.Put("b", "1"))).Failure is not null);
+        Assert.Equal(
+            refused,
+            rig.Commit(rig.Work(rig.NewId(TimeSpan.FromSeconds(40)), rig.Now, RangeRig.Put("b", "1"))).Failure
+                is not null
+        );
     }
 
     [Theory]
@@ -139,7 +148,11 @@ public sealed class FaultTests
         var snapshot = rig.Now;
         rig.Range.Write(RangeRig.Put("a", "1"));
 
-        var read = rig.Read("a", snapshot, new TransactionReader(rig.NewId(), snapshot.Add(TimeSpan.FromMilliseconds(250)), []));
+        var read = rig.Read(
+            "a",
+            snapshot,
+            new TransactionReader(rig.NewId(), snapshot.Add(TimeSpan.FromMilliseconds(250)), [])
+        );
 
         Assert.Equal(uncertain, !read.UncertainAt.IsZero);
     }

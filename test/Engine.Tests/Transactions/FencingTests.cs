@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>A transaction whose coordinator is lost is given up: the range tells what it knows of it, or takes nothing of it any more.</summary>
+/// <summary>
+/// A transaction whose coordinator is lost is given up: the range tells what it knows of it, or takes nothing of it any
+/// more.
+/// </summary>
 public sealed class FencingTests
 {
     [Fact]
@@ -24,7 +27,12 @@ public sealed class FencingTests
             var work = rig.Work(id, id.Began, RangeRig.Put("a", "1"));
             AssertRefused(rig.Commit(work).Failure);
             AssertRefused(rig.Prepare(work).Failure);
-            AssertRefused(rig.Transact(new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] }, id).Failure);
+            AssertRefused(
+                rig.Transact(
+                    new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] },
+                    id
+                ).Failure
+            );
             Assert.Null(rig.Value("a"));
             AssertGone(rig.Fence(id));
             rig.Restart();

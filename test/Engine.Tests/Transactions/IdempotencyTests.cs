@@ -48,12 +48,18 @@ public sealed class IdempotencyTests
     public void The_same_key_with_another_request_is_refused_stored_or_on_its_way()
     {
         var rig = new ParticipantRig();
-        var other = new RangeWrite([RangeRig.Put("a", "2")], Generation: 1) { Idempotency = Stamp with { RequestHash = 1 } };
+        var other = new RangeWrite([RangeRig.Put("a", "2")], Generation: 1)
+        {
+            Idempotency = Stamp with { RequestHash = 1 },
+        };
         var first = rig.BeginWrite(Stamped(RangeRig.Put("a", "1")));
         Assert.Equal(ErrorCode.IdempotencyMismatch, rig.BeginWrite(other).Answered().Failure!.Code);
         Assert.Null(rig.Flushed(first).Failure);
 
-        Assert.Equal((ErrorCode.IdempotencyMismatch, Outcome.NotApplied), (rig.Write(other).Failure!.Code, rig.Write(other).Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.IdempotencyMismatch, Outcome.NotApplied),
+            (rig.Write(other).Failure!.Code, rig.Write(other).Failure!.Outcome)
+        );
     }
 
     /// <summary>Clients write a key bare or in quotes, and earlier versions stored each as it came.</summary>
@@ -63,7 +69,11 @@ public sealed class IdempotencyTests
     public void What_is_stored_prepared_or_on_its_way_under_the_other_form_of_a_key_is_found(string before, string now)
     {
         var rig = new ParticipantRig();
-        RangeWrite Write(string key, string? other) => new([RangeRig.Put("a", "1")], Generation: 1) { Idempotency = new IdempotencyStamp(key, 1, default) { OtherKey = other } };
+        RangeWrite Write(string key, string? other) =>
+            new([RangeRig.Put("a", "1")], Generation: 1)
+            {
+                Idempotency = new IdempotencyStamp(key, 1, default) { OtherKey = other },
+            };
         var first = rig.BeginWrite(Write(before, other: null));
         var second = rig.BeginWrite(Write(now, before));
         rig.Range.Flush();
@@ -71,12 +81,23 @@ public sealed class IdempotencyTests
 
         rig.Restart();
         Assert.True(rig.Write(Write(now, before)).IsRepeated);
-        var another = new RangeWrite([RangeRig.Put("a", "2")], Generation: 1) { Idempotency = new IdempotencyStamp(now, 2, default) { OtherKey = before } };
+        var another = new RangeWrite([RangeRig.Put("a", "2")], Generation: 1)
+        {
+            Idempotency = new IdempotencyStamp(now, 2, default) { OtherKey = before },
+        };
         Assert.Equal(ErrorCode.IdempotencyMismatch, rig.Write(another).Failure!.Code);
 
         var id = rig.NewId();
-        rig.PreparedAt(rig.Work(id, rig.Now, RangeRig.Put("b", "1")) with { Idempotency = new IdempotencyStamp($"{before}2", 1, default) });
-        var younger = rig.Work(rig.NewId(), rig.Now, RangeRig.Put("c", "1")) with { Idempotency = new IdempotencyStamp($"{now}2", 1, default) { OtherKey = $"{before}2" } };
+        rig.PreparedAt(
+            rig.Work(id, rig.Now, RangeRig.Put("b", "1")) with
+            {
+                Idempotency = new IdempotencyStamp($"{before}2", 1, default),
+            }
+        );
+        var younger = rig.Work(rig.NewId(), rig.Now, RangeRig.Put("c", "1")) with
+        {
+            Idempotency = new IdempotencyStamp($"{now}2", 1, default) { OtherKey = $"{before}2" },
+        };
         Assert.Equal(ErrorCode.IdempotencyInProgress, rig.Prepare(younger).Failure!.Code);
     }
 
@@ -116,10 +137,16 @@ public sealed class IdempotencyTests
         var prepared = rig.PreparedAt(Stamped(rig.Work(id, id.Began, RangeRig.Put("a", "1"))));
         var patient = rig.BeginWrite(Stamped(RangeRig.Put("b", "1")));
         var younger = rig.NewId();
-        Assert.Equal(ErrorCode.IdempotencyInProgress, rig.Prepare(Stamped(rig.Work(younger, rig.Now, RangeRig.Put("a", "1")))).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.IdempotencyInProgress,
+            rig.Prepare(Stamped(rig.Work(younger, rig.Now, RangeRig.Put("a", "1")))).Failure!.Code
+        );
 
         rig.Range.Pass(TimeSpan.FromSeconds(4));
-        Assert.Equal((ErrorCode.IdempotencyInProgress, Outcome.NotApplied), (patient.Answered().Failure!.Code, patient.Answered().Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.IdempotencyInProgress, Outcome.NotApplied),
+            (patient.Answered().Failure!.Code, patient.Answered().Failure!.Outcome)
+        );
         var last = rig.BeginWrite(Stamped(RangeRig.Put("b", "1")));
         rig.Resolve(id, prepared);
         Assert.Equal((true, prepared), (rig.Flushed(last).IsRepeated, last.Answered().Version));

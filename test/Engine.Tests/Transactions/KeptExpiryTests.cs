@@ -6,7 +6,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>A partial change keeps what it does not change: of an increment that is the expiry, and the media type.</summary>
+/// <summary>
+/// A partial change keeps what it does not change: of an increment that is the expiry, and the media type.
+/// </summary>
 public sealed class KeptExpiryTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -58,7 +60,9 @@ public sealed class KeptExpiryTests
         Assert.Equal(1, _rig.Transact(Incrementing("hits", Minute)).Increments[0]);
     }
 
-    /// <summary>Over several ranges one commits and the others prepare; when they hear of the commit does not matter.</summary>
+    /// <summary>
+    /// Over several ranges one commits and the others prepare; when they hear of the commit does not matter.
+    /// </summary>
     [Fact]
     public void A_kept_expiry_does_not_depend_on_the_commit()
     {
@@ -83,8 +87,14 @@ public sealed class KeptExpiryTests
         var (preparing, committing) = (_rig.NewId(), _rig.NewId());
         _rig.Range.Pass(TimeSpan.FromSeconds(2));
 
-        Assert.Equal(ErrorCode.TransactionConflict, _rig.Prepare(_rig.Work(preparing, preparing.Began, kept)).Failure!.Code);
-        Assert.Equal(ErrorCode.TransactionConflict, _rig.Commit(_rig.Work(committing, committing.Began, kept)).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            _rig.Prepare(_rig.Work(preparing, preparing.Began, kept)).Failure!.Code
+        );
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            _rig.Commit(_rig.Work(committing, committing.Began, kept)).Failure!.Code
+        );
     }
 
     [Fact]
@@ -92,11 +102,22 @@ public sealed class KeptExpiryTests
     {
         var (late, early) = (_rig.NewId(), _rig.NewId());
         var expiry = _rig.Now.Add(TimeSpan.FromSeconds(1));
-        RangeCommit Commit(TransactionId id) => new(_rig.Work(id, id.Began, RangeRig.Put(id == late ? "k" : "l", "1")), [ParticipantRig.Participants[1]], id.Began) { Before = expiry };
+        RangeCommit Commit(TransactionId id) =>
+            new(
+                _rig.Work(id, id.Began, RangeRig.Put(id == late ? "k" : "l", "1")),
+                [ParticipantRig.Participants[1]],
+                id.Began
+            )
+            {
+                Before = expiry,
+            };
 
         Assert.True(_rig.Flushed(_rig.Range.Leader.CommitAsync(Commit(early)).AsTask()).CommitTimestamp < expiry);
         _rig.Range.Pass(TimeSpan.FromSeconds(2));
-        Assert.Equal(ErrorCode.TransactionConflict, _rig.Flushed(_rig.Range.Leader.CommitAsync(Commit(late)).AsTask()).Failure?.Code);
+        Assert.Equal(
+            ErrorCode.TransactionConflict,
+            _rig.Flushed(_rig.Range.Leader.CommitAsync(Commit(late)).AsTask()).Failure?.Code
+        );
     }
 
     [Fact]
@@ -108,11 +129,24 @@ public sealed class KeptExpiryTests
         Assert.Equal([written.Version.Add(Minute), Timestamp.Zero], rows.Select(row => row.ExpiresAt));
         Assert.Equal(Timestamp.Zero, _rig.Read("b").ExpiresAt);
         Assert.Null(_rig.Read("c").ExpiresAt);
-        var found = _rig.Transact(new TransactRequest { Reads = [new TransactRead("", Records.Key("a"), IsScan: false, null, 0), new TransactRead("", Records.Key("a"), IsScan: true, null, 2)] });
+        var found = _rig.Transact(
+            new TransactRequest
+            {
+                Reads =
+                [
+                    new TransactRead("", Records.Key("a"), IsScan: false, null, 0),
+                    new TransactRead("", Records.Key("a"), IsScan: true, null, 2),
+                ],
+            }
+        );
         Assert.Equal(written.Version.Add(Minute), found.Reads[0].Item!.Value.ExpiresAt);
         Assert.Equal([written.Version.Add(Minute), Timestamp.Zero], found.Reads[1].Rows!.Select(row => row.ExpiresAt));
     }
 
     private static TransactRequest Incrementing(string key, TimeSpan? timeToLive = null) =>
-        new() { Writes = [new TransactWrite("", RangeRig.Put(key, "", timeToLive: timeToLive), 1)], AsOf = RangeTransact.KeepsExpiry };
+        new()
+        {
+            Writes = [new TransactWrite("", RangeRig.Put(key, "", timeToLive: timeToLive), 1)],
+            AsOf = RangeTransact.KeepsExpiry,
+        };
 }

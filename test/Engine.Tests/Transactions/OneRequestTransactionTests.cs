@@ -22,12 +22,18 @@ public sealed class OneRequestTransactionTests
         _cluster.Put("ordered", "a", "1");
         _cluster.Put("ordered", "x", "5");
 
-        var result = Run(new TransactRequest
-        {
-            Checks = [Check("a", CheckKind.ValueEquals, "1"), Check("k", CheckKind.NotExists)],
-            Reads = [new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0), new TransactRead("ordered", default, IsScan: true, null, 10)],
-            Writes = [Put("k", "new"), Increment("x", 2)],
-        });
+        var result = Run(
+            new TransactRequest
+            {
+                Checks = [Check("a", CheckKind.ValueEquals, "1"), Check("k", CheckKind.NotExists)],
+                Reads =
+                [
+                    new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0),
+                    new TransactRead("ordered", default, IsScan: true, null, 10),
+                ],
+                Writes = [Put("k", "new"), Increment("x", 2)],
+            }
+        );
 
         Assert.Null(result.Failure);
         Assert.True(result.Committed);
@@ -44,12 +50,19 @@ public sealed class OneRequestTransactionTests
     {
         _cluster.Put("ordered", "a", "1");
 
-        var result = Run(new TransactRequest
-        {
-            Checks = [Check("a", CheckKind.Exists), Check("a", CheckKind.ValueEquals, "2"), Check("x", CheckKind.Exists)],
-            Reads = [new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0)],
-            Writes = [Put("k", "new"), Put("x", "new")],
-        });
+        var result = Run(
+            new TransactRequest
+            {
+                Checks =
+                [
+                    Check("a", CheckKind.Exists),
+                    Check("a", CheckKind.ValueEquals, "2"),
+                    Check("x", CheckKind.Exists),
+                ],
+                Reads = [new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0)],
+                Writes = [Put("k", "new"), Put("x", "new")],
+            }
+        );
 
         Assert.Null(result.Failure);
         Assert.False(result.Committed);
@@ -66,11 +79,17 @@ public sealed class OneRequestTransactionTests
         var once = new TransactRequest { Writes = [Increment("a", 1), Increment("x", 1)] };
 
         var calls = CallsOf(once);
-        var callsOfMore = CallsOf(once with
-        {
-            Checks = [Check("a", CheckKind.ValueEquals, "2"), Check("a", CheckKind.Exists)],
-            Reads = [new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0), new TransactRead("ordered", "x"u8.ToArray(), IsScan: false, null, 0)],
-        });
+        var callsOfMore = CallsOf(
+            once with
+            {
+                Checks = [Check("a", CheckKind.ValueEquals, "2"), Check("a", CheckKind.Exists)],
+                Reads =
+                [
+                    new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0),
+                    new TransactRead("ordered", "x"u8.ToArray(), IsScan: false, null, 0),
+                ],
+            }
+        );
 
         Assert.Equal(calls, callsOfMore);
         Assert.Equal("3", _cluster.Newest("ordered", "a"));
@@ -111,8 +130,10 @@ public sealed class OneRequestTransactionTests
             {
                 for (var i = 0; i < 10; i++)
                 {
-                    var result = await new OneRequestTransaction(node.Context, new TransactRequest { Writes = [Increment("a", 1), Increment("x", 1)] })
-                        .RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None);
+                    var result = await new OneRequestTransaction(
+                        node.Context,
+                        new TransactRequest { Writes = [Increment("a", 1), Increment("x", 1)] }
+                    ).RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None);
                     if (result.Failure is null)
                         counted++;
                     else if (result.Failure.Transaction is { } transaction)
@@ -152,7 +173,14 @@ public sealed class OneRequestTransactionTests
                     Reads = [new TransactRead("ordered", Encoding.UTF8.GetBytes(read), IsScan: false, null, 0)],
                     Writes = [Put(written, "2")],
                 };
-                node.Process.Start(async () => results.Add(await new OneRequestTransaction(node.Context, request).RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None)));
+                node.Process.Start(async () =>
+                    results.Add(
+                        await new OneRequestTransaction(node.Context, request).RunAsync(
+                            TimeSpan.FromSeconds(10),
+                            CancellationToken.None
+                        )
+                    )
+                );
             }
 
             Assert.True(cluster.World.RunUntil(() => results.Count == 2, TimeSpan.FromSeconds(20)));
@@ -195,17 +223,33 @@ public sealed class OneRequestTransactionTests
     public void Repetitions_that_race_over_several_ranges_have_one_effect_and_equal_answers(int seed)
     {
         var cluster = new ModelCluster(seed, clockSpread: TimeSpan.FromMilliseconds(100));
-        var request = new TransactRequest { Writes = [Increment("a", 1), Increment("x", 1)], Idempotency = new IdempotencyStamp("key", 1, default) };
+        var request = new TransactRequest
+        {
+            Writes = [Increment("a", 1), Increment("x", 1)],
+            Idempotency = new IdempotencyStamp("key", 1, default),
+        };
         var results = new List<TransactResult>();
         for (var client = 0; client < 10; client++)
         {
             var node = cluster.NewNode($"c{client}");
-            node.Process.Start(async () => results.Add(await new OneRequestTransaction(node.Context, request).RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None)));
+            node.Process.Start(async () =>
+                results.Add(
+                    await new OneRequestTransaction(node.Context, request).RunAsync(
+                        TimeSpan.FromSeconds(10),
+                        CancellationToken.None
+                    )
+                )
+            );
         }
 
         Assert.True(cluster.World.RunUntil(() => results.Count == 10, TimeSpan.FromSeconds(20)));
         Assert.Empty(results.Select(result => result.Failure?.Detail).OfType<string>());
-        Assert.All(results, result => Assert.Equal((null, results[0].CommitTimestamp, 1, 1), (result.Failure, result.CommitTimestamp, result.Increments[0], result.Increments[1])));
+        Assert.All(results, result =>
+            Assert.Equal(
+                (null, results[0].CommitTimestamp, 1, 1),
+                (result.Failure, result.CommitTimestamp, result.Increments[0], result.Increments[1])
+            )
+        );
         Assert.Single(results, result => result.Repeated is null);
         Assert.True(cluster.Quiesce());
         Assert.Equal(("1", "1"), (cluster.Newest("ordered", "a"), cluster.Newest("ordered", "x")));
@@ -215,19 +259,24 @@ public sealed class OneRequestTransactionTests
     public void A_first_one_whose_check_fails_leaves_nothing_behind()
     {
         _cluster.Put("ordered", "a", "1");
-        var result = Run(new TransactRequest
-        {
-            Checks = [Check("a", CheckKind.NotExists)],
-            Writes = [Put("a", "1"), Put("x", "1")],
-            Idempotency = new IdempotencyStamp("key", 1, default),
-        });
+        var result = Run(
+            new TransactRequest
+            {
+                Checks = [Check("a", CheckKind.NotExists)],
+                Writes = [Put("a", "1"), Put("x", "1")],
+                Idempotency = new IdempotencyStamp("key", 1, default),
+            }
+        );
 
         Assert.Null(result.Failure);
         Assert.Equal([0], result.FailedChecks);
         Assert.True(_cluster.Quiesce());
     }
 
-    /// <summary>Whatever moment the expiry falls into, the one between the prepares and the commit too; and whichever range decides.</summary>
+    /// <summary>
+    /// Whatever moment the expiry falls into, the one between the prepares and the commit too; and whichever range
+    /// decides.
+    /// </summary>
     [Theory]
     [InlineData("a", "x")]
     [InlineData("x", "a")]
@@ -239,13 +288,21 @@ public sealed class OneRequestTransactionTests
             var cluster = new ModelCluster(seed: life);
             var node = cluster.NewNode("c");
             cluster.Put("ordered", counter, "5", TimeSpan.FromMilliseconds(life));
-            var one = new OneRequestTransaction(node.Context, new TransactRequest { Writes = [Increment(counter, 1), Put(other, "1")] });
+            var one = new OneRequestTransaction(
+                node.Context,
+                new TransactRequest { Writes = [Increment(counter, 1), Put(other, "1")] }
+            );
 
-            var result = cluster.Run(node, () => one.RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None).AsTask());
+            var result = cluster.Run(node, () =>
+                one.RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None).AsTask()
+            );
 
             Assert.Null(result.Failure);
             Assert.True(cluster.Quiesce());
-            Assert.True(cluster.Versions("ordered", counter)[^1].IsLiveAt(result.CommitTimestamp), $"expires after {life} ms");
+            Assert.True(
+                cluster.Versions("ordered", counter)[^1].IsLiveAt(result.CommitTimestamp),
+                $"expires after {life} ms"
+            );
             sums.Add(result.Increments[0]);
         }
 
@@ -261,11 +318,17 @@ public sealed class OneRequestTransactionTests
         _cluster.World.RunUntil(() => false, TimeSpan.FromMilliseconds(10));
         _cluster.Put("ordered", "a", "2");
 
-        var result = Run(new TransactRequest
-        {
-            Reads = [new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0), new TransactRead("ordered", "x"u8.ToArray(), IsScan: false, null, 0)],
-            AsOf = at,
-        });
+        var result = Run(
+            new TransactRequest
+            {
+                Reads =
+                [
+                    new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0),
+                    new TransactRead("ordered", "x"u8.ToArray(), IsScan: false, null, 0),
+                ],
+                AsOf = at,
+            }
+        );
 
         Assert.Equal(["1", "1"], result.Reads.Select(read => Encoding.UTF8.GetString(read.Item!.Value.Value.Span)));
     }
@@ -273,30 +336,88 @@ public sealed class OneRequestTransactionTests
     [Fact]
     public void A_request_that_contradicts_itself_is_refused()
     {
-        Assert.Equal(ErrorCode.InvalidRequest, OneRequestTransaction.WhyNot(new TransactRequest { Writes = [Put("a", "1"), Put("a", "2")] }, _node.Context with { MaxValueBytes = 1000 })!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest,
-            OneRequestTransaction.WhyNot(new TransactRequest { Writes = [Put("a", "1")], AsOf = new Timestamp(1) },
-                _node.Context with { MaxValueBytes = 1000 })!.Code);
-        Assert.Equal(ErrorCode.ValueTooLarge, OneRequestTransaction.WhyNot(new TransactRequest { Writes = [Put("a", "123")] }, _node.Context with { MaxValueBytes = 2 })!.Code);
-        Assert.Equal(ErrorCode.InvalidRequest,
-            OneRequestTransaction.WhyNot(new TransactRequest { Reads = [new TransactRead("ordered", default, IsScan: true, null, 0)] },
-                _node.Context with { MaxValueBytes = 2 })!.Code);
-        Assert.Null(OneRequestTransaction.WhyNot(new TransactRequest { Writes = [Put("a", "1"), Put("b", "2")] }, _node.Context with { MaxValueBytes = 1000 }));
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            OneRequestTransaction
+                .WhyNot(
+                    new TransactRequest { Writes = [Put("a", "1"), Put("a", "2")] },
+                    _node.Context with
+                    {
+                        MaxValueBytes = 1000,
+                    }
+                )!
+                .Code
+        );
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            OneRequestTransaction
+                .WhyNot(
+                    new TransactRequest { Writes = [Put("a", "1")], AsOf = new Timestamp(1) },
+                    _node.Context with
+                    {
+                        MaxValueBytes = 1000,
+                    }
+                )!
+                .Code
+        );
+        Assert.Equal(
+            ErrorCode.ValueTooLarge,
+            OneRequestTransaction
+                .WhyNot(new TransactRequest { Writes = [Put("a", "123")] }, _node.Context with { MaxValueBytes = 2 })!
+                .Code
+        );
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            OneRequestTransaction
+                .WhyNot(
+                    new TransactRequest { Reads = [new TransactRead("ordered", default, IsScan: true, null, 0)] },
+                    _node.Context with
+                    {
+                        MaxValueBytes = 2,
+                    }
+                )!
+                .Code
+        );
+        Assert.Null(
+            OneRequestTransaction.WhyNot(
+                new TransactRequest { Writes = [Put("a", "1"), Put("b", "2")] },
+                _node.Context with
+                {
+                    MaxValueBytes = 1000,
+                }
+            )
+        );
     }
 
     [Fact]
     public void As_many_checks_and_reads_are_taken_as_the_limit_says()
     {
-        static TransactRequest With(int checks, int reads) => new()
-        {
-            Checks = [.. Enumerable.Repeat(new TransactCheck("ordered", "a"u8.ToArray(), CheckKind.Exists, Timestamp.Zero, default), checks)],
-            Reads = [.. Enumerable.Repeat(new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0), reads)],
-        };
+        static TransactRequest With(int checks, int reads) =>
+            new()
+            {
+                Checks =
+                [
+                    .. Enumerable.Repeat(
+                        new TransactCheck("ordered", "a"u8.ToArray(), CheckKind.Exists, Timestamp.Zero, default),
+                        checks
+                    ),
+                ],
+                Reads =
+                [
+                    .. Enumerable.Repeat(new TransactRead("ordered", "a"u8.ToArray(), IsScan: false, null, 0), reads),
+                ],
+            };
         const int Most = TransactionLimits.MaxChecksOrReads;
 
         Assert.Null(OneRequestTransaction.WhyNot(With(Most, Most), _node.Context));
-        Assert.Equal(ErrorCode.TransactionTooLarge, OneRequestTransaction.WhyNot(With(Most + 1, 0), _node.Context)!.Code);
-        Assert.Equal(ErrorCode.TransactionTooLarge, OneRequestTransaction.WhyNot(With(0, Most + 1), _node.Context)!.Code);
+        Assert.Equal(
+            ErrorCode.TransactionTooLarge,
+            OneRequestTransaction.WhyNot(With(Most + 1, 0), _node.Context)!.Code
+        );
+        Assert.Equal(
+            ErrorCode.TransactionTooLarge,
+            OneRequestTransaction.WhyNot(With(0, Most + 1), _node.Context)!.Code
+        );
     }
 
     [Fact]
@@ -318,11 +439,17 @@ public sealed class OneRequestTransactionTests
     }
 
     private TransactResult Run(TransactRequest request) =>
-        _cluster.Run(_node, () => new OneRequestTransaction(_node.Context, request).RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None).AsTask());
+        _cluster.Run(_node, () =>
+            new OneRequestTransaction(_node.Context, request)
+                .RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None)
+                .AsTask()
+        );
 
-    private static TransactCheck Check(string key, CheckKind kind, string value = "") => new("ordered", Encoding.UTF8.GetBytes(key), kind, default, Encoding.UTF8.GetBytes(value));
+    private static TransactCheck Check(string key, CheckKind kind, string value = "") =>
+        new("ordered", Encoding.UTF8.GetBytes(key), kind, default, Encoding.UTF8.GetBytes(value));
 
-    private static TransactWrite Put(string key, string value) => new("ordered", ObservedTransaction.Put(key, value), null);
+    private static TransactWrite Put(string key, string value) =>
+        new("ordered", ObservedTransaction.Put(key, value), null);
 
     private static TransactWrite Increment(string key, long by) => new("ordered", ObservedTransaction.Put(key, ""), by);
 }

@@ -8,7 +8,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>What a range says became of a transaction that touched no other range holds for every attempt of it, also for those that are still on their way.</summary>
+/// <summary>
+/// What a range says became of a transaction that touched no other range holds for every attempt of it, also for those
+/// that are still on their way.
+/// </summary>
 public sealed class OutcomeTests
 {
     [Fact]
@@ -19,7 +22,12 @@ public sealed class OutcomeTests
         rig.Abort(id);
 
         AssertAborted(rig.Commit(rig.Work(id, id.Began, RangeRig.Put("a", "1"))).Failure);
-        AssertAborted(rig.Transact(new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] }, id).Failure);
+        AssertAborted(
+            rig.Transact(
+                new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] },
+                id
+            ).Failure
+        );
         rig.Restart();
         AssertAborted(rig.Commit(rig.Work(id, id.Began, RangeRig.Put("a", "1"))).Failure);
         Assert.Null(rig.Value("a"));
@@ -77,7 +85,12 @@ public sealed class OutcomeTests
     {
         var rig = new ParticipantRig();
         var id = rig.NewId();
-        var committing = rig.BeginCommit(rig.Work(id, id.Began, RangeRig.Put("a", "1")) with { Deadline = TransactionDeadline.Of(id) });
+        var committing = rig.BeginCommit(
+            rig.Work(id, id.Began, RangeRig.Put("a", "1")) with
+            {
+                Deadline = TransactionDeadline.Of(id),
+            }
+        );
         rig.Range.Time.Advance(TransactionDeadline.Span + TimeSpan.FromSeconds(1));
 
         Assert.False(rig.Range.Leader.Decisions.TryFindOutcome(id, out _));
@@ -105,5 +118,6 @@ public sealed class OutcomeTests
 
     private static TransactionId Id(ulong began) => new(new Timestamp(began), 1);
 
-    private static void AssertAborted(Failure? failure) => Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (failure!.Code, failure.Outcome));
+    private static void AssertAborted(Failure? failure) =>
+        Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (failure!.Code, failure.Outcome));
 }

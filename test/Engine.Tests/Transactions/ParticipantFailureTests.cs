@@ -13,7 +13,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>Full disks, lost leaders, changes of leadership: what is answered is certain, and nothing that was taken back stays behind.</summary>
+/// <summary>
+/// Full disks, lost leaders, changes of leadership: what is answered is certain, and nothing that was taken back stays
+/// behind.
+/// </summary>
 public sealed class ParticipantFailureTests
 {
     [Fact]
@@ -41,7 +44,10 @@ public sealed class ParticipantFailureTests
         rig.Range.Disk.CapacityBytes = rig.Range.Disk.UsedBytes;
         var (a, b, c) = (rig.NewId(), rig.NewId(), rig.NewId());
         var stamp = new IdempotencyStamp("key", 1, default);
-        var prepare = rig.Work(a, a.Began, RangeRig.Put("a", new string('x', 1000))) with { ReadKeys = [Records.Key("r")] };
+        var prepare = rig.Work(a, a.Began, RangeRig.Put("a", new string('x', 1000))) with
+        {
+            ReadKeys = [Records.Key("r")],
+        };
         var commit = rig.Work(b, b.Began, RangeRig.Put("b", new string('x', 1000))) with { Idempotency = stamp };
         var transact = new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("c", ""), 1)] };
         for (var i = 0; i < 100; i++)
@@ -58,15 +64,32 @@ public sealed class ParticipantFailureTests
         var waiting = rig.Range.Begin(RangeRig.Put("r", "waits for the lock"));
         rig.Range.Flush();
 
-        foreach (var failure in (Failure?[])[preparing.Answered().Failure, committing.Answered().Failure, repeated.Answered().Failure, transacting.Answered().Failure, resolving.Answered()])
+        foreach (
+            var failure in (Failure?[])
+                [
+                    preparing.Answered().Failure,
+                    committing.Answered().Failure,
+                    repeated.Answered().Failure,
+                    transacting.Answered().Failure,
+                    resolving.Answered(),
+                ]
+        )
             Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (failure!.Code, failure.Outcome));
 
-        // The lock was taken back: whoever waited for it was evaluated, and found the disk full like the others, or room.
+        // The lock was taken back: whoever waited for it was evaluated, and found the disk full like the others, or
+        // room.
         rig.Range.Disk.CapacityBytes = long.MaxValue;
         rig.Range.Flush();
         Assert.True(waiting.IsCompleted);
         Assert.Null(rig.Range.Write(RangeRig.Put("a", "free"), RangeRig.Put("r", "free")).Failure);
-        Assert.Null(rig.Write(new RangeWrite([RangeRig.Put("b", "other")], Generation: 1) { Idempotency = stamp with { RequestHash = 2 } }).Failure);
+        Assert.Null(
+            rig.Write(
+                new RangeWrite([RangeRig.Put("b", "other")], Generation: 1)
+                {
+                    Idempotency = stamp with { RequestHash = 2 },
+                }
+            ).Failure
+        );
         Assert.Equal(1, rig.Transact(transact, c).Increments[0]);
         rig.Resolve(undecided, undecidedAt);
         Assert.Equal("1", rig.Value("u"));
@@ -94,9 +117,15 @@ public sealed class ParticipantFailureTests
         trio.Heal();
         trio.Pass(1000);
 
-        Assert.Equal((Outcome.Unknown, (TransactionId?)a), (preparing.Answered().Failure!.Outcome, preparing.Answered().Failure!.Transaction));
+        Assert.Equal(
+            (Outcome.Unknown, (TransactionId?)a),
+            (preparing.Answered().Failure!.Outcome, preparing.Answered().Failure!.Transaction)
+        );
         Assert.Equal(Outcome.Unknown, repeating.Answered().Failure!.Outcome);
-        Assert.Equal((Outcome.Unknown, (TransactionId?)b), (committing.Answered().Failure!.Outcome, committing.Answered().Failure!.Transaction));
+        Assert.Equal(
+            (Outcome.Unknown, (TransactionId?)b),
+            (committing.Answered().Failure!.Outcome, committing.Answered().Failure!.Transaction)
+        );
         var prepared = trio.Run(second.PrepareAsync(prepare).AsTask()).PrepareTimestamp;
         var commit = trio.Run(second.CommitAsync(RangeCommit.Alone(Work(b, "b"))).AsTask()).CommitTimestamp;
         Assert.False(prepared.IsZero || commit.IsZero);
@@ -112,7 +141,9 @@ public sealed class ParticipantFailureTests
         var first = trio.NewLeader("node1");
         Assert.Null(trio.Run(first.StartAsync()));
         var (older, id) = (NewId(trio, 1), NewId(trio, 2));
-        var prepared = trio.Run(first.PrepareAsync(new RangePrepare(Work(id, "a"), ParticipantRig.Participants)).AsTask());
+        var prepared = trio.Run(
+            first.PrepareAsync(new RangePrepare(Work(id, "a"), ParticipantRig.Participants)).AsTask()
+        );
         var writing = trio.Begin(first, RangeRig.Put("a", "other"));
         var reading = trio.BeginRead(first, "a");
         var preparing = first.PrepareAsync(new RangePrepare(Work(older, "a"), ParticipantRig.Participants)).AsTask();
@@ -123,7 +154,10 @@ public sealed class ParticipantFailureTests
         trio.Pass(100);
 
         Assert.True(stopping.IsCompleted, "nobody who waits holds it up");
-        foreach (var failure in (Failure?[])[writing.Answered().Failure, reading.Answered().Failure, preparing.Answered().Failure])
+        foreach (
+            var failure in (Failure?[])
+                [writing.Answered().Failure, reading.Answered().Failure, preparing.Answered().Failure]
+        )
             Assert.Equal((ErrorCode.RangeMoved, Outcome.NotApplied), (failure!.Code, failure.Outcome));
         var second = trio.NewLeader("node3");
         Assert.Null(trio.Run(second.StartAsync()));
@@ -139,9 +173,17 @@ public sealed class ParticipantFailureTests
         Assert.Null(trio.Run(leader.StartAsync()));
         trio.Run(trio.Begin(leader, RangeRig.Put("a", "old")));
         var id = NewId(trio, 1);
-        var prepared = trio.Run(leader.PrepareAsync(new RangePrepare(Work(id, "a"), ParticipantRig.Participants)).AsTask()).PrepareTimestamp;
+        var prepared = trio.Run(
+            leader.PrepareAsync(new RangePrepare(Work(id, "a"), ParticipantRig.Participants)).AsTask()
+        ).PrepareTimestamp;
         trio.Pass(2000);
-        var follower = new FollowerReader(trio.Replicas["node2"], ReplicaTrio.Descriptor, KeyspacePartitioning.Range, "node2", "local");
+        var follower = new FollowerReader(
+            trio.Replicas["node2"],
+            ReplicaTrio.Descriptor,
+            KeyspacePartitioning.Range,
+            "node2",
+            "local"
+        );
 
         Assert.True(trio.Replicas["node2"].Applier.Closed < prepared);
         var newest = follower.Read(Eventually("a", default));
@@ -153,7 +195,12 @@ public sealed class ParticipantFailureTests
         trio.Pass(2000);
         Assert.True(trio.Replicas["node2"].Applier.Closed > prepared.Next);
         Assert.Equal("a"u8.ToArray(), follower.Read(Eventually("a", prepared.Next)).Value.ToArray());
-        Assert.Equal(ErrorCode.Unavailable, follower.Read(Eventually("a", prepared) with { Reader = new TransactionReader(id, prepared.Next, []) }).Failure!.Code);
+        Assert.Equal(
+            ErrorCode.Unavailable,
+            follower
+                .Read(Eventually("a", prepared) with { Reader = new TransactionReader(id, prepared.Next, []) })
+                .Failure!.Code
+        );
     }
 
     [Fact]
@@ -166,9 +213,19 @@ public sealed class ParticipantFailureTests
         var (id, aborted) = (NewId(trio, 1), NewId(trio, 2));
         trio.Run(leader.PrepareAsync(new RangePrepare(Work(id, "a"), ParticipantRig.Participants)).AsTask());
         trio.Run(leader.ResolveAsync([new Resolution(aborted, Timestamp.Zero)]).AsTask());
-        trio.Run(leader.WriteAsync(new RangeWrite([RangeRig.Put("b", "1")], Generation: 1) { Idempotency = new IdempotencyStamp("key", 1, default) }).AsTask());
+        trio.Run(
+            leader
+                .WriteAsync(
+                    new RangeWrite([RangeRig.Put("b", "1")], Generation: 1)
+                    {
+                        Idempotency = new IdempotencyStamp("key", 1, default),
+                    }
+                )
+                .AsTask()
+        );
 
-        // What a leader has in memory it sends from there, and what somebody lacks who was heard of it keeps: another leader has only the log behind its checkpoints.
+        // What a leader has in memory it sends from there, and what somebody lacks who was heard of it keeps: another
+        // leader has only the log behind its checkpoints.
         trio.RestartAll();
         trio.Pass(2000);
         leader = trio.NewLeader("node1");
@@ -198,44 +255,56 @@ public sealed class ParticipantFailureTests
     /// <summary>Power is lost at any operation: what was answered of transactions is there afterwards.</summary>
     [Fact]
     public void After_a_power_loss_everything_answered_of_transactions_is_there() =>
-        Gen.Select(Gen.Int[0, 4].Array[1, 40], Gen.Int[1, 300], Gen.Int).Sample((steps, crashAfter, seed) =>
-        {
-            var rig = new ParticipantRig();
-            var stopAt = rig.Range.Disk.Operations + crashAfter;
-            rig.Range.Disk.Faults = operation => operation.Index >= stopAt ? DiskFault.Crash : DiskFault.None;
-            var prepared = new Dictionary<TransactionId, Timestamp>();
-            var outcomes = new Dictionary<TransactionId, Timestamp>();
-            for (var i = 0; i < steps.Length && !rig.Range.Disk.Crashed; i++)
-            {
-                var id = rig.NewId();
-                if (steps[i] == 0 && prepared.Count > 0)
+        Gen.Select(Gen.Int[0, 4].Array[1, 40], Gen.Int[1, 300], Gen.Int)
+            .Sample(
+                (steps, crashAfter, seed) =>
                 {
-                    var (open, at) = prepared.First();
-                    var commit = i % 2 == 0 ? at : Timestamp.Zero;
-                    prepared.Remove(open);
-                    if (rig.Flushed(rig.BeginResolve(open, commit)) is null)
-                        outcomes[open] = commit;
-                }
-                else if (steps[i] == 1 && rig.Commit(rig.Work(id, rig.Now, RangeRig.Put($"c{i}", "1"))) is { Failure: null } committed)
-                {
-                    outcomes[id] = committed.CommitTimestamp;
-                }
-                else if (steps[i] >= 2 && rig.Prepare(rig.Work(id, rig.Now, RangeRig.Put($"p{i}", "1"))) is { Failure: null } answer)
-                {
-                    prepared[id] = answer.PrepareTimestamp;
-                }
+                    var rig = new ParticipantRig();
+                    var stopAt = rig.Range.Disk.Operations + crashAfter;
+                    rig.Range.Disk.Faults = operation => operation.Index >= stopAt ? DiskFault.Crash : DiskFault.None;
+                    var prepared = new Dictionary<TransactionId, Timestamp>();
+                    var outcomes = new Dictionary<TransactionId, Timestamp>();
+                    for (var i = 0; i < steps.Length && !rig.Range.Disk.Crashed; i++)
+                    {
+                        var id = rig.NewId();
+                        if (steps[i] == 0 && prepared.Count > 0)
+                        {
+                            var (open, at) = prepared.First();
+                            var commit = i % 2 == 0 ? at : Timestamp.Zero;
+                            prepared.Remove(open);
+                            if (rig.Flushed(rig.BeginResolve(open, commit)) is null)
+                                outcomes[open] = commit;
+                        }
+                        else if (
+                            steps[i] == 1
+                            && rig.Commit(rig.Work(id, rig.Now, RangeRig.Put($"c{i}", "1")))
+                                is { Failure: null } committed
+                        )
+                        {
+                            outcomes[id] = committed.CommitTimestamp;
+                        }
+                        else if (
+                            steps[i] >= 2
+                            && rig.Prepare(rig.Work(id, rig.Now, RangeRig.Put($"p{i}", "1")))
+                                is { Failure: null } answer
+                        )
+                        {
+                            prepared[id] = answer.PrepareTimestamp;
+                        }
 
-                if (i % 7 == 6 && !rig.Range.Disk.Crashed)
-                    TryCheckpoint(rig.Range);
-            }
+                        if (i % 7 == 6 && !rig.Range.Disk.Crashed)
+                            TryCheckpoint(rig.Range);
+                    }
 
-            var after = rig.Range.Restart(rig.Range.Disk.AfterPowerLoss(CrashOutcome.Random(seed)));
-            Assert.Null(after.StartFailure);
-            foreach (var (id, at) in prepared)
-                Assert.Equal(at, after.Replica.Transactions.Prepared.Find(id)?.Prepared);
-            foreach (var (id, outcome) in outcomes)
-                Assert.Equal(outcome, after.Replica.FindOutcome(id));
-        }, iter: Effort.Of(40, 200));
+                    var after = rig.Range.Restart(rig.Range.Disk.AfterPowerLoss(CrashOutcome.Random(seed)));
+                    Assert.Null(after.StartFailure);
+                    foreach (var (id, at) in prepared)
+                        Assert.Equal(at, after.Replica.Transactions.Prepared.Find(id)?.Prepared);
+                    foreach (var (id, outcome) in outcomes)
+                        Assert.Equal(outcome, after.Replica.FindOutcome(id));
+                },
+                iter: Effort.Of(40, 200)
+            );
 
     private static void TryCheckpoint(RangeRig rig)
     {
@@ -243,23 +312,31 @@ public sealed class ParticipantFailureTests
         {
             rig.Replica.Checkpoint(CancellationToken.None);
         }
-        catch (Exception exception) when (rig.Disk.Crashed && exception is SimulatedCrashException or IOException or GrainDb.Engine.Wal.WalBrokenException)
+        catch (Exception exception)
+            when (rig.Disk.Crashed
+                && exception is SimulatedCrashException or IOException or GrainDb.Engine.Wal.WalBrokenException
+            )
         {
             // The machine stopped in the middle of it.
         }
     }
 
     private static RangeRead Eventually(string key, Timestamp asOf) =>
-        new(Records.Key(key), asOf, Generation: 1) { Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true) };
+        new(Records.Key(key), asOf, Generation: 1)
+        {
+            Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
+        };
 
-    private static TransactionId NewId(ReplicaTrio trio, ulong nonce) => new(Timestamp.FromTime(trio.Time.GetUtcNow()), nonce);
+    private static TransactionId NewId(ReplicaTrio trio, ulong nonce) =>
+        new(Timestamp.FromTime(trio.Time.GetUtcNow()), nonce);
 
-    private static TransactionWork Work(TransactionId id, string key) => new()
-    {
-        Transaction = id,
-        ReadTimestamp = id.Began,
-        Deadline = id.Began.Add(TimeSpan.FromSeconds(60)),
-        Generation = 1,
-        Writes = [RangeRig.Put(key, key)],
-    };
+    private static TransactionWork Work(TransactionId id, string key) =>
+        new()
+        {
+            Transaction = id,
+            ReadTimestamp = id.Began,
+            Deadline = id.Began.Add(TimeSpan.FromSeconds(60)),
+            Generation = 1,
+            Writes = [RangeRig.Put(key, key)],
+        };
 }

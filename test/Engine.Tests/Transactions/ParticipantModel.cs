@@ -9,8 +9,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Tests.Transactions;
 
 /// <summary>
-/// Random work on one range, whose transactions are decided by a coordinator with another clock, against full histories: every commit with its timestamp, every read with
-/// what it found and what had been acknowledged when it began. <see cref="Check"/> says what is wrong.
+/// Random work on one range, whose transactions are decided by a coordinator with another clock, against full
+/// histories: every commit with its timestamp, every read with what it found and what had been acknowledged when it
+/// began. <see cref="Check"/> says what is wrong.
 /// </summary>
 internal sealed class ParticipantModel
 {
@@ -73,19 +74,35 @@ internal sealed class ParticipantModel
     {
         foreach (var read in _reads)
         {
-            var expected = _commits.Where(commit => commit.At <= read.At && commit.Writes.ContainsKey(read.Key)).MaxBy(commit => commit.At)?.Writes[read.Key];
+            var expected = _commits
+                .Where(commit => commit.At <= read.At && commit.Writes.ContainsKey(read.Key))
+                .MaxBy(commit => commit.At)
+                ?.Writes[read.Key];
             if (expected != read.Value)
-                _problems.Add($"{read.What} of {read.Key} at {read.At} found {read.Value ?? "nothing"}, not {expected ?? "nothing"}");
+                _problems.Add(
+                    $"{read.What} of {read.Key} at {read.At} found {read.Value ?? "nothing"}, "
+                        + $"not {expected ?? "nothing"}"
+                );
         }
 
         foreach (var commit in _commits)
         {
             if (commit.At <= commit.Snapshot)
                 _problems.Add($"a commit at {commit.At} is not above its snapshot {commit.Snapshot}");
-            foreach (var other in _commits.Where(other => other != commit && other.At > commit.Snapshot && other.At <= commit.At))
+            foreach (
+                var other in _commits.Where(other =>
+                    other != commit && other.At > commit.Snapshot && other.At <= commit.At
+                )
+            )
             {
-                if (other.Writes.Keys.Any(key => commit.Locked.Contains(key) || (!commit.Snapshot.IsZero && commit.Writes.ContainsKey(key))))
-                    _problems.Add($"a commit at {commit.At} with snapshot {commit.Snapshot} overlooked one at {other.At}");
+                if (
+                    other.Writes.Keys.Any(key =>
+                        commit.Locked.Contains(key) || (!commit.Snapshot.IsZero && commit.Writes.ContainsKey(key))
+                    )
+                )
+                    _problems.Add(
+                        $"a commit at {commit.At} with snapshot {commit.Snapshot} overlooked one at {other.At}"
+                    );
             }
         }
 
@@ -164,7 +181,10 @@ internal sealed class ParticipantModel
         });
     }
 
-    /// <summary>The other participants' clocks may be ahead: the commit lies at or above this prepare. The client knows it at once, this range later.</summary>
+    /// <summary>
+    /// The other participants' clocks may be ahead: the commit lies at or above this prepare. The client knows it at
+    /// once, this range later.
+    /// </summary>
     private void Decide(Open open)
     {
         var commits = _random.Next(4) > 0;
@@ -192,18 +212,24 @@ internal sealed class ParticipantModel
     private void CommitHere()
     {
         var work = Work();
-        Timestamp? prepared = work.Writes.Length > 0 && _random.Next(2) == 0 ? _rig.Now.Add(TimeSpan.FromMilliseconds(_random.Next(120))) : null;
+        Timestamp? prepared =
+            work.Writes.Length > 0 && _random.Next(2) == 0
+                ? _rig.Now.Add(TimeSpan.FromMilliseconds(_random.Next(120)))
+                : null;
         Await(prepared is { } after ? _rig.BeginCommitForOthers(work, after) : _rig.BeginCommit(work), result =>
         {
             if (result.Failure is not null)
                 return;
             if (result.CommitTimestamp <= prepared)
-                _problems.Add($"{work.Transaction} commits at {result.CommitTimestamp}, and is prepared elsewhere at {prepared}");
+                _problems.Add(
+                    $"{work.Transaction} commits at {result.CommitTimestamp}, and is prepared elsewhere at {prepared}"
+                );
             Acknowledged(ToCommit(work, result.CommitTimestamp));
         });
     }
 
-    private void Snapshot(string what, string key, Timestamp at) => Await(_rig.BeginRead(key, at), result => Found(what, key, at, result));
+    private void Snapshot(string what, string key, Timestamp at) =>
+        Await(_rig.BeginRead(key, at), result => Found(what, key, at, result));
 
     private void Present()
     {
@@ -226,14 +252,19 @@ internal sealed class ParticipantModel
         var known = _acknowledged.GetValueOrDefault(key);
         var snapshot = _rig.Now.Add(-TimeSpan.FromMilliseconds(_random.Next(120)));
         ObservedClock[] observed = _random.Next(2) == 0 ? [] : [new("node1", _rig.Now)];
-        Await(_rig.BeginRead(key, snapshot, new TransactionReader(_rig.NewId(), snapshot.Add(Offset), observed)), result =>
-        {
-            if (result.Failure is not null || !result.UncertainAt.IsZero)
-                return;
-            Found("transaction", key, snapshot, result);
-            if (snapshot < known)
-                _problems.Add($"a transaction that reads {key} at {snapshot} is not told of what was acknowledged at {known}");
-        });
+        Await(
+            _rig.BeginRead(key, snapshot, new TransactionReader(_rig.NewId(), snapshot.Add(Offset), observed)),
+            result =>
+            {
+                if (result.Failure is not null || !result.UncertainAt.IsZero)
+                    return;
+                Found("transaction", key, snapshot, result);
+                if (snapshot < known)
+                    _problems.Add(
+                        $"a transaction that reads {key} at {snapshot} is not told of what was acknowledged at {known}"
+                    );
+            }
+        );
     }
 
     private void Scan()
@@ -243,7 +274,10 @@ internal sealed class ParticipantModel
         {
             if (result.Failure is not null)
                 return;
-            var rows = result.Items.ToDictionary(item => Encoding.UTF8.GetString(item.Key.Span), item => Encoding.UTF8.GetString(item.Value.Span));
+            var rows = result.Items.ToDictionary(
+                item => Encoding.UTF8.GetString(item.Key.Span),
+                item => Encoding.UTF8.GetString(item.Value.Span)
+            );
             for (var key = 0; key < Keys; key++)
                 _reads.Add(new("scan", $"k{key}", result.ReadTimestamp, rows.GetValueOrDefault($"k{key}")));
         });
@@ -252,17 +286,25 @@ internal sealed class ParticipantModel
     private void Follow()
     {
         var key = Key();
-        var reader = new FollowerReader(_rig.Range.Acceptor, RangeRig.Descriptor, KeyspacePartitioning.Range, "node1", "local");
-        var result = reader.Read(new RangeRead(Records.Key(key), default, Generation: 1)
-        {
-            Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
-        });
+        var reader = new FollowerReader(
+            _rig.Range.Acceptor,
+            RangeRig.Descriptor,
+            KeyspacePartitioning.Range,
+            "node1",
+            "local"
+        );
+        var result = reader.Read(
+            new RangeRead(Records.Key(key), default, Generation: 1)
+            {
+                Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
+            }
+        );
         Found("follower", key, result.ReadTimestamp, result);
     }
 
     /// <summary>
-    /// Whoever waits is never answered; it had no effect, since everything enqueued is flushed. A process takes its time to come back: the only replica of a range does not remember
-    /// what was read ahead of its clock.
+    /// Whoever waits is never answered; it had no effect, since everything enqueued is flushed. A process takes its
+    /// time to come back: the only replica of a range does not remember what was read ahead of its clock.
     /// </summary>
     private void Restart()
     {
@@ -281,8 +323,13 @@ internal sealed class ParticipantModel
     private void CheckSnapshots()
     {
         var state = _rig.Range.Replica.Transactions.Prepared.Oldest;
-        if (state is { } oldest && (_rig.Range.Acceptor.Applier.Closed >= oldest || _rig.Range.Acceptor.Applier.NewestSnapshot >= oldest))
-            _problems.Add($"{_rig.Range.Acceptor.Applier.NewestSnapshot} is said to be final above the intent at {oldest}");
+        if (
+            state is { } oldest
+            && (_rig.Range.Acceptor.Applier.Closed >= oldest || _rig.Range.Acceptor.Applier.NewestSnapshot >= oldest)
+        )
+            _problems.Add(
+                $"{_rig.Range.Acceptor.Applier.NewestSnapshot} is said to be final above the intent at {oldest}"
+            );
     }
 
     private void Found(string what, string key, Timestamp at, ReadResult result)
@@ -302,29 +349,46 @@ internal sealed class ParticipantModel
     {
         string[] keys = [.. Enumerable.Range(0, Keys).Where(_ => _random.Next(4) == 0).Select(key => $"k{key}")];
         var id = _rig.NewId();
-        return _rig.Work(id, _rig.Now.Add(TimeSpan.FromMilliseconds(_random.Next(-60, 100))), [.. keys.Select(key => _random.Next(5) == 0 ? RangeRig.Delete(key) : Put(key, Value()))]) with
+        return _rig.Work(
+            id,
+            _rig.Now.Add(TimeSpan.FromMilliseconds(_random.Next(-60, 100))),
+            [.. keys.Select(key => _random.Next(5) == 0 ? RangeRig.Delete(key) : Put(key, Value()))]
+        ) with
         {
             ReadKeys = [Records.Key(Key())],
             ReadIntervals = _random.Next(3) == 0 ? [new RoutingInterval(Records.Key(Key()).ToArray(), null)] : [],
         };
     }
 
-    private static Commit ToCommit(TransactionWork work, Timestamp at) => new(
-        at,
-        work.ReadTimestamp,
-        work.Writes.ToDictionary(write => Encoding.UTF8.GetString(write.Key.Span), write => write.Kind == WriteKind.Delete ? null : Encoding.UTF8.GetString(write.Value.Span)),
-        [
-            .. Enumerable.Range(0, Keys).Select(key => $"k{key}").Where(key =>
-                work.ReadKeys.Any(read => read.Span.SequenceEqual(Records.Key(key).Span)) || work.ReadIntervals.Any(interval => Records.Key(key).Span.SequenceCompareTo(interval.Start) >= 0)),
-        ]);
+    private static Commit ToCommit(TransactionWork work, Timestamp at) =>
+        new(
+            at,
+            work.ReadTimestamp,
+            work.Writes.ToDictionary(
+                write => Encoding.UTF8.GetString(write.Key.Span),
+                write => write.Kind == WriteKind.Delete ? null : Encoding.UTF8.GetString(write.Value.Span)
+            ),
+            [
+                .. Enumerable
+                    .Range(0, Keys)
+                    .Select(key => $"k{key}")
+                    .Where(key =>
+                        work.ReadKeys.Any(read => read.Span.SequenceEqual(Records.Key(key).Span))
+                        || work.ReadIntervals.Any(interval =>
+                            Records.Key(key).Span.SequenceCompareTo(interval.Start) >= 0
+                        )
+                    ),
+            ]
+        );
 
-    private void Await<T>(Task<T> task, Action<T> then) => _pending.Add(() =>
-    {
-        if (task.IsCompleted)
-            then(task.Answered());
-        else
-            Await(task, then);
-    });
+    private void Await<T>(Task<T> task, Action<T> then) =>
+        _pending.Add(() =>
+        {
+            if (task.IsCompleted)
+                then(task.Answered());
+            else
+                Await(task, then);
+        });
 
     private void Collect()
     {

@@ -9,12 +9,16 @@ public sealed class ParticipantModelTests
 {
     [Fact]
     public void Every_read_finds_what_the_commits_at_or_below_it_say_and_no_commit_overlooks_another() =>
-        Gen.Select(Gen.Int, Gen.Int[10, 200]).Sample((seed, steps) =>
-        {
-            var model = new ParticipantModel(seed);
-            model.Run(steps);
-            Assert.Null(model.Check());
-        }, iter: Effort.Of(80, 400));
+        Gen.Select(Gen.Int, Gen.Int[10, 200])
+            .Sample(
+                (seed, steps) =>
+                {
+                    var model = new ParticipantModel(seed);
+                    model.Run(steps);
+                    Assert.Null(model.Check());
+                },
+                iter: Effort.Of(80, 400)
+            );
 
     [Fact]
     public void The_model_finds_out_a_lot()

@@ -112,7 +112,9 @@ public sealed class PreparingTests
         var (first, second) = (rig.NewId(), rig.NewId());
         rig.PreparedAt(Reading(rig.Work(first, first.Began, RangeRig.Put("a", "1")), "r", interval: false));
 
-        Assert.Null(rig.Prepare(Reading(rig.Work(second, second.Began, RangeRig.Put("b", "1")), "r", interval: true)).Failure);
+        Assert.Null(
+            rig.Prepare(Reading(rig.Work(second, second.Began, RangeRig.Put("b", "1")), "r", interval: true)).Failure
+        );
     }
 
     [Fact]
@@ -150,7 +152,10 @@ public sealed class PreparingTests
         var more = rig.NewId();
         var work = rig.Work(more, more.Began, RangeRig.Put("more", "1"));
 
-        Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (rig.Prepare(work).Failure!.Code, rig.Prepare(work).Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.Overloaded, Outcome.NotApplied),
+            (rig.Prepare(work).Failure!.Code, rig.Prepare(work).Failure!.Outcome)
+        );
         rig.Abort(first);
         Assert.Null(rig.Prepare(work).Failure?.Detail);
     }
@@ -168,7 +173,10 @@ public sealed class PreparingTests
         rig.Range.Pass(TimeSpan.FromSeconds(4));
 
         Assert.Equal(ErrorCode.TransactionConflict, preparing.Answered().Failure!.Code);
-        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (writing.Answered().Failure!.Code, writing.Answered().Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.Unavailable, Outcome.NotApplied),
+            (writing.Answered().Failure!.Code, writing.Answered().Failure!.Outcome)
+        );
         Assert.Equal(ErrorCode.Unavailable, reading.Answered().Failure!.Code);
     }
 
@@ -188,7 +196,10 @@ public sealed class PreparingTests
     {
         var rig = new ParticipantRig();
         var id = rig.NewId();
-        var work = rig.Work(id, id.Began, RangeRig.Put("a", "1")) with { Deadline = id.Began.Add(TransactionMemory.LongestLife + TimeSpan.FromSeconds(1)) };
+        var work = rig.Work(id, id.Began, RangeRig.Put("a", "1")) with
+        {
+            Deadline = id.Began.Add(TransactionMemory.LongestLife + TimeSpan.FromSeconds(1)),
+        };
 
         Assert.Equal(ErrorCode.InvalidRequest, rig.Prepare(work).Failure!.Code);
     }
@@ -201,7 +212,10 @@ public sealed class PreparingTests
         rig.Abort(id);
         var late = rig.Work(id, id.Began, RangeRig.Put("a", "1"));
 
-        Assert.Equal((ErrorCode.TransactionExpired, Outcome.NotApplied), (rig.Prepare(late).Failure!.Code, rig.Prepare(late).Failure!.Outcome));
+        Assert.Equal(
+            (ErrorCode.TransactionExpired, Outcome.NotApplied),
+            (rig.Prepare(late).Failure!.Code, rig.Prepare(late).Failure!.Outcome)
+        );
         rig.Range.Replica.Checkpoint(CancellationToken.None);
         rig.Restart();
         Assert.Equal(ErrorCode.TransactionExpired, rig.Prepare(late).Failure!.Code);
@@ -240,8 +254,14 @@ public sealed class PreparingTests
         var rig = new ParticipantRig();
         var (id, prepared) = rig.Prepared(RangeRig.Put("a", "1"));
 
-        Assert.Equal((ErrorCode.Internal, Outcome.NotApplied), Code(rig.Flushed(rig.BeginResolve(id, prepared.Previous))));
-        Assert.Equal((ErrorCode.Internal, Outcome.NotApplied), Code(rig.Flushed(rig.BeginResolve(id, Timestamp.Max.Previous))));
+        Assert.Equal(
+            (ErrorCode.Internal, Outcome.NotApplied),
+            Code(rig.Flushed(rig.BeginResolve(id, prepared.Previous)))
+        );
+        Assert.Equal(
+            (ErrorCode.Internal, Outcome.NotApplied),
+            Code(rig.Flushed(rig.BeginResolve(id, Timestamp.Max.Previous)))
+        );
         rig.Resolve(id, prepared);
         Assert.Equal("1", rig.Value("a"));
 
@@ -268,7 +288,9 @@ public sealed class PreparingTests
         var version = rig.Range.Write(RangeRig.Put("a", "1")).Version;
         var id = rig.NewId();
 
-        var failure = rig.Prepare(rig.Work(id, id.Began, RangeRig.Put("a", "2", new WriteCondition(ConditionKind.NotExists, default)))).Failure!;
+        var failure = rig.Prepare(
+            rig.Work(id, id.Began, RangeRig.Put("a", "2", new WriteCondition(ConditionKind.NotExists, default)))
+        ).Failure!;
 
         Assert.Equal((ErrorCode.VersionMismatch, version), (failure.Code, failure.CurrentVersion));
     }
@@ -329,7 +351,14 @@ public sealed class PreparingTests
         Assert.Equal("new", rig.Value("a", prepared));
     }
 
-    private static TransactionWork Reading(TransactionWork work, string key, bool interval) => interval
-        ? work with { ReadIntervals = [new RoutingInterval(Records.Key(key).ToArray(), Records.Key(key + "\0").ToArray())] }
-        : work with { ReadKeys = [Records.Key(key)] };
+    private static TransactionWork Reading(TransactionWork work, string key, bool interval) =>
+        interval
+            ? work with
+            {
+                ReadIntervals = [new RoutingInterval(Records.Key(key).ToArray(), Records.Key(key + "\0").ToArray())],
+            }
+            : work with
+            {
+                ReadKeys = [Records.Key(key)],
+            };
 }

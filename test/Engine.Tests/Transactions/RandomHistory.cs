@@ -5,12 +5,21 @@ using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>Clients that transact at random over a bad network, with coordinators that die, and what is wrong with what they saw.</summary>
+/// <summary>
+/// Clients that transact at random over a bad network, with coordinators that die, and what is wrong with what they
+/// saw.
+/// </summary>
 internal static class RandomHistory
 {
     public static readonly string[] Keys = ["a", "b", "k", "l", "x", "y"];
 
-    public static readonly LinkFaults Bad = new() { LateShare = 0.05, LongDelay = TimeSpan.FromSeconds(2), LossShare = 0.02, RepeatShare = 0.1 };
+    public static readonly LinkFaults Bad = new()
+    {
+        LateShare = 0.05,
+        LongDelay = TimeSpan.FromSeconds(2),
+        LossShare = 0.02,
+        RepeatShare = 0.1,
+    };
 
     private static readonly TimeSpan ClockSpread = TimeSpan.FromMilliseconds(100);
 
@@ -47,12 +56,22 @@ internal static class RandomHistory
         return [.. conflicts, .. HistoryCheck.Violations(cluster, history)];
     }
 
-    private static async Task TransactAsync(ModelCluster cluster, ModelNode node, Random random, List<ObservedTransaction> history, List<string> conflicts)
+    private static async Task TransactAsync(
+        ModelCluster cluster,
+        ModelNode node,
+        Random random,
+        List<ObservedTransaction> history,
+        List<string> conflicts
+    )
     {
         var isolation = random.Next(2) == 0 ? IsolationLevel.Snapshot : IsolationLevel.Serializable;
         var readOnly = random.Next(4) == 0;
         var beganAt = cluster.World.Now;
-        var one = new ObservedTransaction(readOnly ? await node.BeginReadOnlyAsync(isolation) : node.Begin(isolation), isolation, beganAt);
+        var one = new ObservedTransaction(
+            readOnly ? await node.BeginReadOnlyAsync(isolation) : node.Begin(isolation),
+            isolation,
+            beganAt
+        );
         history.Add(one);
         var operations = random.Next(1, 5);
         for (var i = 0; i < operations; i++)

@@ -9,8 +9,9 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Transactions;
 
 /// <summary>
-/// Transactions that only read, while everything that they read is written all the time, in ranges on nodes whose clocks differ by almost the largest offset.
-/// None may conflict, and each must see what was acknowledged before it began.
+/// Transactions that only read, while everything that they read is written all the time, in ranges on nodes whose
+/// clocks differ by almost the largest offset. None may conflict, and each must see what was acknowledged before it
+/// began.
 /// </summary>
 public sealed class ReadOnlyTransactionTests
 {
@@ -40,29 +41,53 @@ public sealed class ReadOnlyTransactionTests
     {
         for (var seed = 1; seed <= Seeds; seed++)
         {
-            var (failures, violations) = Run(seed, node => node.BeginReadOnlyAsync(IsolationLevel.Serializable), RandomHistory.Bad);
+            var (failures, violations) = Run(
+                seed,
+                node => node.BeginReadOnlyAsync(IsolationLevel.Serializable),
+                RandomHistory.Bad
+            );
             Assert.DoesNotContain(failures, failure => failure.Code != ErrorCode.Unavailable);
             Assert.True(violations.Count == 0, $"seed {seed}: {string.Join('\n', violations)}");
         }
     }
 
-    /// <summary>Every range would refuse a snapshot that is further ahead than its own clock may be, and with it all read-only transactions of all nodes.</summary>
+    /// <summary>
+    /// Every range would refuse a snapshot that is further ahead than its own clock may be, and with it all read-only
+    /// transactions of all nodes.
+    /// </summary>
     [Fact]
     public void A_node_whose_clock_is_off_puts_no_snapshot_out_of_reach()
     {
         var cluster = new ModelCluster(seed: 1);
         var node = cluster.NewNode("reader");
         var clock = node.Context.Clock;
-        var reader = node with { Context = node.Context with { ReadClocks = () => Task.FromResult<Timestamp?>(clock.Now().Add(TimeSpan.FromSeconds(10))) } };
-        Assert.True(cluster.Run(node, async () => clock.TryReceive((await reader.BeginReadOnlyAsync(IsolationLevel.Snapshot)).ReadTimestamp)));
+        var reader = node with
+        {
+            Context = node.Context with
+            {
+                ReadClocks = () => Task.FromResult<Timestamp?>(clock.Now().Add(TimeSpan.FromSeconds(10))),
+            },
+        };
+        Assert.True(
+            cluster.Run(node, async () =>
+                clock.TryReceive((await reader.BeginReadOnlyAsync(IsolationLevel.Snapshot)).ReadTimestamp)
+            )
+        );
     }
 
     /// <summary>What the others have to bear: it shows that the writers are in the way.</summary>
     [Fact]
-    public void A_snapshot_that_has_to_move_does_conflict() => Assert.Contains(Enumerable.Range(1, Seeds), seed =>
-        Run(seed, node => Task.FromResult(node.Begin(IsolationLevel.Serializable)), LinkFaults.Good).Failures.Exists(failure => failure.Code == ErrorCode.TransactionConflict));
+    public void A_snapshot_that_has_to_move_does_conflict() =>
+        Assert.Contains(Enumerable.Range(1, Seeds), seed =>
+            Run(seed, node => Task.FromResult(node.Begin(IsolationLevel.Serializable)), LinkFaults.Good)
+                .Failures.Exists(failure => failure.Code == ErrorCode.TransactionConflict)
+        );
 
-    private static (List<Failure> Failures, IReadOnlyList<string> Violations) Run(int seed, Func<ModelNode, Task<TransactionCoordinator>> begin, LinkFaults network)
+    private static (List<Failure> Failures, IReadOnlyList<string> Violations) Run(
+        int seed,
+        Func<ModelNode, Task<TransactionCoordinator>> begin,
+        LinkFaults network
+    )
     {
         var cluster = new ModelCluster(seed, clockSpread: ClockSpread);
         foreach (var key in Keys)
@@ -100,7 +125,9 @@ public sealed class ReadOnlyTransactionTests
 
             return isReading = false;
         });
-        return cluster.Quiesce() ? (failures, HistoryCheck.Violations(cluster, history)) : (failures, ["something stays undecided"]);
+        return cluster.Quiesce()
+            ? (failures, HistoryCheck.Violations(cluster, history))
+            : (failures, ["something stays undecided"]);
     }
 
     private static async Task<Failure?> ReadAsync(ModelCluster cluster, ObservedTransaction one)

@@ -135,7 +135,13 @@ public sealed class ReadingTests
         var read = rig.Read("a", snapshot, Reader(rig.NewId(), snapshot, new ObservedClock("node1", contact)));
 
         Assert.Equal(contact.Add(TimeSpan.FromMilliseconds(100)), read.UncertainAt);
-        Assert.True(rig.Read("a", snapshot, Reader(rig.NewId(), snapshot, new ObservedClock("node1", prepared.Previous))).UncertainAt.IsZero);
+        Assert.True(
+            rig.Read(
+                "a",
+                snapshot,
+                Reader(rig.NewId(), snapshot, new ObservedClock("node1", prepared.Previous))
+            ).UncertainAt.IsZero
+        );
     }
 
     [Fact]
@@ -147,7 +153,10 @@ public sealed class ReadingTests
         var version = rig.Range.Write(RangeRig.Put("a", "1")).Version;
         rig.Restart();
 
-        Assert.Equal(version, rig.Read("a", snapshot, Reader(rig.NewId(), snapshot, new ObservedClock("node1", contact))).UncertainAt);
+        Assert.Equal(
+            version,
+            rig.Read("a", snapshot, Reader(rig.NewId(), snapshot, new ObservedClock("node1", contact))).UncertainAt
+        );
     }
 
     [Fact]
@@ -261,7 +270,12 @@ public sealed class ReadingTests
 
         Assert.Equal(Timestamp.Zero, await Raise(rig));
         rig.Range.Pass(TimeSpan.FromSeconds(50));
-        Assert.Equal("1", Encoding.UTF8.GetString(rig.Read("a", snapshot, new TransactionReader(rig.NewId(), Timestamp.Zero, [])).Value.Span));
+        Assert.Equal(
+            "1",
+            Encoding.UTF8.GetString(
+                rig.Read("a", snapshot, new TransactionReader(rig.NewId(), Timestamp.Zero, [])).Value.Span
+            )
+        );
         rig.Range.Pass(VersionRetention.WaitAfterLeaderChange - TimeSpan.FromSeconds(50));
         Assert.Equal(snapshot, await Raise(rig));
     }
@@ -273,5 +287,6 @@ public sealed class ReadingTests
         return await raising;
     }
 
-    private static TransactionReader Reader(TransactionId id, Timestamp snapshot, params ObservedClock[] observed) => new(id, snapshot.Add(Offset), observed);
+    private static TransactionReader Reader(TransactionId id, Timestamp snapshot, params ObservedClock[] observed) =>
+        new(id, snapshot.Add(Offset), observed);
 }

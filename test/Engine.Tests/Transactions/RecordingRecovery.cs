@@ -10,12 +10,14 @@ internal sealed class RecordingRecovery : ITransactionRecovery
 {
     public List<TransactionId> Asked { get; } = [];
 
-    public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared) => Asked.Add(transaction);
+    public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared) =>
+        Asked.Add(transaction);
 
     /// <summary>Commits that are to be carried out elsewhere.</summary>
     public List<(Resolution Commit, RangeId[] Others, RangeId Anchor)> Finishing { get; } = [];
 
-    public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) => Finishing.Add((resolution, others, anchor));
+    public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) =>
+        Finishing.Add((resolution, others, anchor));
 
     /// <summary>The region that every anchor needs and that does not answer; null if all answer.</summary>
     public string? Unreachable { get; set; }

@@ -10,11 +10,15 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>Transactions when a region is cut off. Each writes key a in range 1 and key k in range 2. All times are virtual.</summary>
+/// <summary>
+/// Transactions when a region is cut off. Each writes key a in range 1 and key k in range 2. All times are virtual.
+/// </summary>
 public sealed class RegionTests
 {
-    private static readonly RangeId First = new(1), Second = new(2);
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), AtOnce = TimeSpan.FromMilliseconds(250);
+    private static readonly RangeId First = new(1),
+        Second = new(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10),
+        AtOnce = TimeSpan.FromMilliseconds(250);
 
     private readonly ModelCluster _cluster = new(seed: 1);
     private readonly ModelNode _node;
@@ -27,7 +31,8 @@ public sealed class RegionTests
         var named = TransactionOrigin.With(new(new Timestamp(7), ulong.MaxValue), 2);
 
         Assert.Equal((byte)2, TransactionOrigin.PlaceOf(named));
-        Assert.Equal((byte)2, TransactionOrigin.PlaceOf(named with { Nonce = named.Nonce ^ uint.MaxValue })); // the hash of an owner
+        // The hash of an owner.
+        Assert.Equal((byte)2, TransactionOrigin.PlaceOf(named with { Nonce = named.Nonce ^ uint.MaxValue }));
         Assert.Null(TransactionOrigin.PlaceOf(TransactionOrigin.With(named, place: null)));
     }
 
@@ -59,7 +64,11 @@ public sealed class RegionTests
     [Theory]
     [InlineData(1, Outcome.Unknown, "1")]
     [InlineData(2, Outcome.NotApplied, null)]
-    public void A_cut_that_swallows_an_answer_ends_the_request_at_once_and_the_link_settles_the_rest(long range, Outcome outcome, string? value)
+    public void A_cut_that_swallows_an_answer_ends_the_request_at_once_and_the_link_settles_the_rest(
+        long range,
+        Outcome outcome,
+        string? value
+    )
     {
         var isCut = false;
         _node.Reach.LosesAnswer = each => isCut = each.Value == range;
@@ -77,7 +86,14 @@ public sealed class RegionTests
     [Fact]
     public void The_rank_of_a_range_makes_it_the_anchor_although_another_is_led_here()
     {
-        var node = _node with { Context = _node.Context with { AnchorRank = range => range == Second ? 1 : 0, IsLedHere = range => range == First } };
+        var node = _node with
+        {
+            Context = _node.Context with
+            {
+                AnchorRank = range => range == Second ? 1 : 0,
+                IsLedHere = range => range == First,
+            },
+        };
         var answered = new List<RangeId>();
         node.Reach.LosesAnswer = range =>
         {
@@ -105,9 +121,14 @@ public sealed class RegionTests
                 return _node.Reach.ReadClocksAsync();
             },
         };
-        var request = new TransactRequest { Reads = [new("ordered", "a"u8.ToArray(), false, null, 1), new("ordered", "k"u8.ToArray(), false, null, 1)] };
+        var request = new TransactRequest
+        {
+            Reads = [new("ordered", "a"u8.ToArray(), false, null, 1), new("ordered", "k"u8.ToArray(), false, null, 1)],
+        };
 
-        var result = _cluster.Run(_node, () => new OneRequestTransaction(context, request).RunAsync(Timeout, CancellationToken.None).AsTask());
+        var result = _cluster.Run(_node, () =>
+            new OneRequestTransaction(context, request).RunAsync(Timeout, CancellationToken.None).AsTask()
+        );
 
         Assert.Equal("1", Encoding.UTF8.GetString(result.Reads[1].Item!.Value.Value.Span));
         Assert.Equal(rounds, asked);
@@ -125,7 +146,12 @@ public sealed class RegionTests
         rig.Range.Pass(TimeSpan.FromMilliseconds(100));
 
         var younger = rig.NewId();
-        Failure?[] refusals = [waiting.Answered().Failure, rig.Range.Write(RangeRig.Put("a", "2")).Failure, rig.Prepare(rig.Work(younger, younger.Began, RangeRig.Put("a", "3"))).Failure];
+        Failure?[] refusals =
+        [
+            waiting.Answered().Failure,
+            rig.Range.Write(RangeRig.Put("a", "2")).Failure,
+            rig.Prepare(rig.Work(younger, younger.Began, RangeRig.Put("a", "3"))).Failure,
+        ];
         Assert.All(refusals, failure => Assert.Equal(ErrorCode.RegionUnreachable, failure!.Code));
         Assert.All(refusals, failure => Assert.Contains("region us", failure!.Detail, StringComparison.Ordinal));
         Assert.Null(rig.Range.Write(RangeRig.Put("b", "1")).Failure);
@@ -136,14 +162,20 @@ public sealed class RegionTests
         Assert.InRange(shown.Age, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3));
     }
 
-    private CommitResult Commit(ModelNode node) => _cluster.Run(
-        node,
-        async () =>
-        {
-            var transaction = node.Begin();
-            Assert.Null(await transaction.WriteAsync("ordered", RangeRig.Put("a", "1"), Timeout, CancellationToken.None));
-            Assert.Null(await transaction.WriteAsync("ordered", RangeRig.Put("k", "1"), Timeout, CancellationToken.None));
-            return await transaction.CommitAsync(null, Timeout, CancellationToken.None);
-        },
-        AtOnce);
+    private CommitResult Commit(ModelNode node) =>
+        _cluster.Run(
+            node,
+            async () =>
+            {
+                var transaction = node.Begin();
+                Assert.Null(
+                    await transaction.WriteAsync("ordered", RangeRig.Put("a", "1"), Timeout, CancellationToken.None)
+                );
+                Assert.Null(
+                    await transaction.WriteAsync("ordered", RangeRig.Put("k", "1"), Timeout, CancellationToken.None)
+                );
+                return await transaction.CommitAsync(null, Timeout, CancellationToken.None);
+            },
+            AtOnce
+        );
 }

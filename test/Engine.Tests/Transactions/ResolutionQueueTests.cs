@@ -113,7 +113,19 @@ public sealed class ResolutionQueueTests
 
         _time.Advance(TimeSpan.FromMilliseconds(500));
 
-        Assert.Equal([Decision(1) with { CommitTimestamp = Resolution.Settled }, Decision(2) with { CommitTimestamp = Resolution.Settled }], _calls[1].Resolutions);
+        Assert.Equal(
+            [
+                Decision(1) with
+                {
+                    CommitTimestamp = Resolution.Settled,
+                },
+                Decision(2) with
+                {
+                    CommitTimestamp = Resolution.Settled,
+                },
+            ],
+            _calls[1].Resolutions
+        );
         _calls[0].Answer.SetResult(null);
         _calls[1].Answer.SetResult(null);
         Assert.Equal(0, _queue.Count);
@@ -121,7 +133,8 @@ public sealed class ResolutionQueueTests
         Assert.Equal(2, _calls.Count);
     }
 
-    private static Resolution Decision(ulong nonce) => new(new TransactionId(new Timestamp(1), nonce), new Timestamp(9));
+    private static Resolution Decision(ulong nonce) =>
+        new(new TransactionId(new Timestamp(1), nonce), new Timestamp(9));
 
     private ValueTask<Failure?> SendAsync(RangeId range, Resolution[] resolutions)
     {

@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-/// <summary>A client that was told that the outcome is unknown learns it soon, though the transaction touched one range alone and has no record.</summary>
+/// <summary>
+/// A client that was told that the outcome is unknown learns it soon, though the transaction touched one range alone
+/// and has no record.
+/// </summary>
 public sealed class SettlingTests
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
@@ -32,10 +35,15 @@ public sealed class SettlingTests
     {
         var one = CommitWithoutAnswer(Cut.Answers);
 
-        Assert.Equal((TransactionStatus.Committed, _cluster.Versions("ordered", "a")[^1].Commit), (one.View.Status, one.View.CommitTimestamp));
+        Assert.Equal(
+            (TransactionStatus.Committed, _cluster.Versions("ordered", "a")[^1].Commit),
+            (one.View.Status, one.View.CommitTimestamp)
+        );
     }
 
-    /// <summary>The first attempt was lost or not; a second one finds a conflict, which says nothing of the first.</summary>
+    /// <summary>
+    /// The first attempt was lost or not; a second one finds a conflict, which says nothing of the first.
+    /// </summary>
     [Theory]
     [InlineData(Cut.Requests, Outcome.NotApplied)]
     [InlineData(Cut.Answers, null)]
@@ -95,7 +103,11 @@ public sealed class SettlingTests
     private TransactionCoordinator Begin()
     {
         var one = _node.Begin();
-        Assert.Null(_cluster.Run(_node, () => one.WriteAsync("ordered", ObservedTransaction.Put("a", "1", default), Soon, default).AsTask()));
+        Assert.Null(
+            _cluster.Run(_node, () =>
+                one.WriteAsync("ordered", ObservedTransaction.Put("a", "1", default), Soon, default).AsTask()
+            )
+        );
         return one;
     }
 

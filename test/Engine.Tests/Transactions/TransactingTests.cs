@@ -22,7 +22,10 @@ public sealed class TransactingTests
         var increments = Enumerable.Range(0, 20).Select(_ => rig.BeginTransact(Incrementing("n", 1))).ToList();
         rig.Range.Flush();
 
-        Assert.Equal(Enumerable.Range(41, 20).Select(value => (long?)value), increments.Select(increment => Assert.Single(increment.Answered().Increments)));
+        Assert.Equal(
+            Enumerable.Range(41, 20).Select(value => (long?)value),
+            increments.Select(increment => Assert.Single(increment.Answered().Increments))
+        );
         Assert.Equal("60", rig.Value("n"));
         Assert.InRange(rig.Range.Disk.Operations - before, 1, 4);
     }
@@ -33,7 +36,13 @@ public sealed class TransactingTests
         var rig = new ParticipantRig();
         var first = rig.BeginTransact(Incrementing("n", 7));
 
-        var second = rig.BeginTransact(new TransactRequest { Checks = [Check("n", CheckKind.ValueEquals, "7")], Reads = [Read("n"), Rows("a", "z", 10)] });
+        var second = rig.BeginTransact(
+            new TransactRequest
+            {
+                Checks = [Check("n", CheckKind.ValueEquals, "7")],
+                Reads = [Read("n"), Rows("a", "z", 10)],
+            }
+        );
         var third = rig.BeginTransact(new TransactRequest { Checks = [Check("n", CheckKind.NotExists)] });
         Assert.False(second.IsCompleted, "what it saw is not durable");
         Assert.False(third.IsCompleted, "that a check fails rests on what is not durable");
@@ -53,12 +62,23 @@ public sealed class TransactingTests
         rig.Range.Write(RangeRig.Put("stock", "12"));
         var before = rig.Range.Disk.Operations;
 
-        var takings = Enumerable.Range(0, 20)
-            .Select(_ => rig.BeginTransact(Incrementing("stock", -1) with { Checks = [Check("stock", CheckKind.AtLeast) with { Bound = 1 }] }))
+        var takings = Enumerable
+            .Range(0, 20)
+            .Select(_ =>
+                rig.BeginTransact(
+                    Incrementing("stock", -1) with
+                    {
+                        Checks = [Check("stock", CheckKind.AtLeast) with { Bound = 1 }],
+                    }
+                )
+            )
             .ToList();
         rig.Range.Flush();
 
-        Assert.Equal(Enumerable.Range(0, 20).Select(index => index < 12), takings.Select(taking => taking.Answered().Committed));
+        Assert.Equal(
+            Enumerable.Range(0, 20).Select(index => index < 12),
+            takings.Select(taking => taking.Answered().Committed)
+        );
         Assert.Equal("0", rig.Value("stock"));
         Assert.InRange(rig.Range.Disk.Operations - before, 1, 4);
     }
@@ -70,16 +90,33 @@ public sealed class TransactingTests
     [InlineData("8", 7, true, false)]
     [InlineData("+7", 7, false, false)]
     [InlineData("seven", 7, false, false)]
-    public void A_bound_is_checked_against_an_integer_as_increments_keep_it(string? there, long bound, bool isAtLeast, bool isAtMost)
+    public void A_bound_is_checked_against_an_integer_as_increments_keep_it(
+        string? there,
+        long bound,
+        bool isAtLeast,
+        bool isAtMost
+    )
     {
         var rig = new ParticipantRig();
         if (there is not null)
             rig.Range.Write(RangeRig.Put("n", there));
 
-        var result = rig.Transact(new TransactRequest
-        {
-            Checks = [Check("n", CheckKind.AtLeast) with { Bound = bound }, Check("n", CheckKind.AtMost) with { Bound = bound }],
-        });
+        var result = rig.Transact(
+            new TransactRequest
+            {
+                Checks =
+                [
+                    Check("n", CheckKind.AtLeast) with
+                    {
+                        Bound = bound,
+                    },
+                    Check("n", CheckKind.AtMost) with
+                    {
+                        Bound = bound,
+                    },
+                ],
+            }
+        );
 
         Assert.Equal((isAtLeast, isAtMost), (!result.FailedChecks.Contains(0), !result.FailedChecks.Contains(1)));
     }
@@ -90,7 +127,9 @@ public sealed class TransactingTests
         var rig = new ParticipantRig();
         rig.Range.Write(RangeRig.Put("a", "old"));
 
-        var result = rig.Transact(new TransactRequest { Reads = [Read("a"), Read("none")], Writes = [Writing(RangeRig.Put("a", "new"))] });
+        var result = rig.Transact(
+            new TransactRequest { Reads = [Read("a"), Read("none")], Writes = [Writing(RangeRig.Put("a", "new"))] }
+        );
 
         Assert.True(result.Committed);
         Assert.Equal("old", Text(result.Reads[0].Item!.Value));
@@ -104,11 +143,22 @@ public sealed class TransactingTests
         var rig = new ParticipantRig();
         var version = rig.Range.Write(RangeRig.Put("a", "1")).Version;
 
-        var result = rig.Transact(new TransactRequest
-        {
-            Checks = [Check("a", CheckKind.Exists), Check("a", CheckKind.VersionEquals) with { Version = version.Next }, Check("b", CheckKind.Exists), Check("b", CheckKind.NotExists)],
-            Writes = [Writing(RangeRig.Put("a", "2"))],
-        });
+        var result = rig.Transact(
+            new TransactRequest
+            {
+                Checks =
+                [
+                    Check("a", CheckKind.Exists),
+                    Check("a", CheckKind.VersionEquals) with
+                    {
+                        Version = version.Next,
+                    },
+                    Check("b", CheckKind.Exists),
+                    Check("b", CheckKind.NotExists),
+                ],
+                Writes = [Writing(RangeRig.Put("a", "2"))],
+            }
+        );
 
         Assert.False(result.Committed);
         Assert.Equal([1, 2], result.FailedChecks);
@@ -121,8 +171,14 @@ public sealed class TransactingTests
         var rig = new ParticipantRig();
         rig.Range.Write(RangeRig.Put("text", "seven"), RangeRig.Put("large", $"{long.MaxValue}"));
 
-        Assert.Equal((ErrorCode.NotAnInteger, Outcome.NotApplied), Code(rig.Transact(Incrementing("text", 1)).Failure!));
-        Assert.Equal((ErrorCode.NotAnInteger, Outcome.NotApplied), Code(rig.Transact(Incrementing("large", 1)).Failure!));
+        Assert.Equal(
+            (ErrorCode.NotAnInteger, Outcome.NotApplied),
+            Code(rig.Transact(Incrementing("text", 1)).Failure!)
+        );
+        Assert.Equal(
+            (ErrorCode.NotAnInteger, Outcome.NotApplied),
+            Code(rig.Transact(Incrementing("large", 1)).Failure!)
+        );
         Assert.Equal(long.MaxValue - 1, rig.Transact(Incrementing("large", -1)).Increments[0]);
     }
 
@@ -136,7 +192,10 @@ public sealed class TransactingTests
     [InlineData("9223372036854775808", 1, null)]
     [InlineData("-9223372036854775808", -1, null)]
     public void Integers_are_decimal_text(string? current, long by, long? sum) =>
-        Assert.Equal(sum, Increment.Add(current is null ? null : (ReadOnlyMemory<byte>?)Encoding.UTF8.GetBytes(current), by));
+        Assert.Equal(
+            sum,
+            Increment.Add(current is null ? null : (ReadOnlyMemory<byte>?)Encoding.UTF8.GetBytes(current), by)
+        );
 
     [Fact]
     public void It_waits_for_intents_and_locks_and_is_evaluated_afterwards()
@@ -179,38 +238,54 @@ public sealed class TransactingTests
         Assert.Equal(ErrorCode.TransactionExpired, rig.Transact(Incrementing("n", 1), old).Failure!.Code);
     }
 
-    /// <summary>Any mix of proposals and stored versions, read through both, equals what is read once everything is applied.</summary>
+    /// <summary>
+    /// Any mix of proposals and stored versions, read through both, equals what is read once everything is applied.
+    /// </summary>
     [Fact]
     public void An_interval_read_through_proposals_equals_the_one_read_afterwards() =>
-        Gen.Select(Gen.Select(Gen.Int[0, 7], Gen.Bool).Array[0, 8], Gen.Select(Gen.Int[0, 7], Gen.Bool).Array[0, 8], Gen.Int[1, 9]).Sample((stored, proposed, limit) =>
-        {
-            var rig = new ParticipantRig();
-            foreach (var (key, delete) in stored)
-                rig.Range.Write(delete ? RangeRig.Delete($"k{key}") : RangeRig.Put($"k{key}", "stored"));
-            foreach (var (key, delete) in proposed)
-                _ = rig.Range.Begin(delete ? RangeRig.Delete($"k{key}") : RangeRig.Put($"k{key}", "proposed"));
+        Gen.Select(
+                Gen.Select(Gen.Int[0, 7], Gen.Bool).Array[0, 8],
+                Gen.Select(Gen.Int[0, 7], Gen.Bool).Array[0, 8],
+                Gen.Int[1, 9]
+            )
+            .Sample(
+                (stored, proposed, limit) =>
+                {
+                    var rig = new ParticipantRig();
+                    foreach (var (key, delete) in stored)
+                        rig.Range.Write(delete ? RangeRig.Delete($"k{key}") : RangeRig.Put($"k{key}", "stored"));
+                    foreach (var (key, delete) in proposed)
+                        _ = rig.Range.Begin(delete ? RangeRig.Delete($"k{key}") : RangeRig.Put($"k{key}", "proposed"));
 
-            var early = rig.BeginTransact(new TransactRequest { Reads = [Rows("k1", "k7", limit)] });
-            rig.Range.Flush();
-            var late = rig.Transact(new TransactRequest { Reads = [Rows("k1", "k7", limit)] });
+                    var early = rig.BeginTransact(new TransactRequest { Reads = [Rows("k1", "k7", limit)] });
+                    rig.Range.Flush();
+                    var late = rig.Transact(new TransactRequest { Reads = [Rows("k1", "k7", limit)] });
 
-            Assert.Equal(Describe(late), Describe(early.Answered()));
-        }, iter: Effort.Of(60, 300));
+                    Assert.Equal(Describe(late), Describe(early.Answered()));
+                },
+                iter: Effort.Of(60, 300)
+            );
 
     private static string Describe(TransactResult result) =>
-        string.Join(' ', result.Reads[0].Rows!.Select(row => $"{Encoding.UTF8.GetString(row.Key.Span)}={Text(row)}@{row.Version}"));
+        string.Join(
+            ' ',
+            result.Reads[0].Rows!.Select(row => $"{Encoding.UTF8.GetString(row.Key.Span)}={Text(row)}@{row.Version}")
+        );
 
     private static string Text(ScanItem item) => Encoding.UTF8.GetString(item.Value.Span);
 
     private static (ErrorCode Code, Outcome Outcome) Code(Failure failure) => (failure.Code, failure.Outcome);
 
-    private static TransactRequest Incrementing(string key, long by) => new() { Writes = [new TransactWrite("", RangeRig.Put(key, ""), by)] };
+    private static TransactRequest Incrementing(string key, long by) =>
+        new() { Writes = [new TransactWrite("", RangeRig.Put(key, ""), by)] };
 
     private static TransactWrite Writing(KeyWrite write) => new("", write, null);
 
-    private static TransactCheck Check(string key, CheckKind kind, string value = "") => new("", Records.Key(key), kind, default, Records.Key(value));
+    private static TransactCheck Check(string key, CheckKind kind, string value = "") =>
+        new("", Records.Key(key), kind, default, Records.Key(value));
 
     private static TransactRead Read(string key) => new("", Records.Key(key), IsScan: false, null, 0);
 
-    private static TransactRead Rows(string start, string? end, int limit) => new("", Records.Key(start), IsScan: true, end is null ? null : (ReadOnlyMemory<byte>?)Records.Key(end), limit);
+    private static TransactRead Rows(string start, string? end, int limit) =>
+        new("", Records.Key(start), IsScan: true, end is null ? null : (ReadOnlyMemory<byte>?)Records.Key(end), limit);
 }

@@ -50,7 +50,12 @@ public sealed class TransactionCoordinatorTests
         Write(one, "ordered", "z", "own");
         Assert.Null(Run(() => one.WriteAsync("ordered", ObservedTransaction.Delete("m"), Timeout, default).AsTask()));
 
-        var rows = ScanAll(one, "ordered", new ScanQuery("a"u8.ToArray(), null, default, limit, reverse, KeysOnly: false, null), limit);
+        var rows = ScanAll(
+            one,
+            "ordered",
+            new ScanQuery("a"u8.ToArray(), null, default, limit, reverse, KeysOnly: false, null),
+            limit
+        );
 
         string[] expected = ["a=old", "b=own", "c=own", "k=old", "q=old", "x=old", "z=own"];
         Assert.Equal(reverse ? expected.Reverse() : expected, rows);
@@ -65,7 +70,12 @@ public sealed class TransactionCoordinatorTests
         Write(one, "hashed", "a3", "own");
         Write(one, "hashed", "b2", "own");
 
-        var rows = ScanAll(one, "hashed", new ScanQuery("a"u8.ToArray(), "b"u8.ToArray(), default, 100, Reverse: false, KeysOnly: false, null), 100);
+        var rows = ScanAll(
+            one,
+            "hashed",
+            new ScanQuery("a"u8.ToArray(), "b"u8.ToArray(), default, 100, Reverse: false, KeysOnly: false, null),
+            100
+        );
 
         Assert.Equal(["a1=old", "a2=old", "a3=own"], rows.Order(StringComparer.Ordinal));
     }
@@ -91,7 +101,10 @@ public sealed class TransactionCoordinatorTests
         Assert.Equal(("ordered", "a"), (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)));
         Assert.Equal("100", Read(reader, "ordered", "a"));
         Assert.Equal("150", Read(_node.Begin(), "ordered", "a"));
-        Assert.Equal("100", Read(_node.Begin(readOnly: true, asOf: committed.CommitTimestamp.Previous), "ordered", "a"));
+        Assert.Equal(
+            "100",
+            Read(_node.Begin(readOnly: true, asOf: committed.CommitTimestamp.Previous), "ordered", "a")
+        );
         Assert.Equal("150", Read(_node.Begin(readOnly: true, asOf: committed.CommitTimestamp), "ordered", "a"));
     }
 
@@ -159,10 +172,16 @@ public sealed class TransactionCoordinatorTests
         _cluster.Put("ordered", "a", "1");
         var one = _node.Begin();
 
-        Assert.Equal(ErrorCode.VersionMismatch, Write(one, "ordered", "a", "2", new WriteCondition(ConditionKind.NotExists, default))!.Code);
+        Assert.Equal(
+            ErrorCode.VersionMismatch,
+            Write(one, "ordered", "a", "2", new WriteCondition(ConditionKind.NotExists, default))!.Code
+        );
         Assert.Null(Write(one, "ordered", "k", "2", new WriteCondition(ConditionKind.NotExists, default)));
         Assert.Null(Write(one, "ordered", "k", "3", new WriteCondition(ConditionKind.Exists, default)));
-        Assert.Equal(ErrorCode.VersionMismatch, Write(one, "ordered", "k", "4", new WriteCondition(ConditionKind.NotExists, default))!.Code);
+        Assert.Equal(
+            ErrorCode.VersionMismatch,
+            Write(one, "ordered", "k", "4", new WriteCondition(ConditionKind.NotExists, default))!.Code
+        );
 
         Assert.Null(Commit(one).Failure);
         Assert.Equal("3", _cluster.Newest("ordered", "k"));
@@ -275,7 +294,8 @@ public sealed class TransactionCoordinatorTests
         Assert.Equal("0", Read(one, "ordered", "b"));
         var at = one.ReadTimestamp;
 
-        // Written after the first contact with the same node: it came after the beginning, so it is not this snapshot's business.
+        // Written after the first contact with the same node: it came after the beginning, so it is not this snapshot's
+        // business.
         _cluster.Put("ordered", "a", "later");
 
         Assert.Null(Read(one, "ordered", "a"));
@@ -289,20 +309,29 @@ public sealed class TransactionCoordinatorTests
         return result.Found ? Encoding.UTF8.GetString(result.Value.Span) : null;
     }
 
-    private Failure? Write(TransactionCoordinator one, string keyspace, string key, string value, WriteCondition condition = default) =>
-        Run(() => one.WriteAsync(keyspace, ObservedTransaction.Put(key, value, condition), Timeout, default).AsTask());
+    private Failure? Write(
+        TransactionCoordinator one,
+        string keyspace,
+        string key,
+        string value,
+        WriteCondition condition = default
+    ) => Run(() => one.WriteAsync(keyspace, ObservedTransaction.Put(key, value, condition), Timeout, default).AsTask());
 
     private CommitResult Commit(TransactionCoordinator one) => Run(() => one.CommitAsync(null, Timeout, default));
 
     private List<string> ScanAll(TransactionCoordinator one, string keyspace, ScanQuery query, int limit)
     {
         var rows = new List<string>();
-        for (var resume = default(byte[]); ;)
+        for (var resume = default(byte[]); ; )
         {
             var page = Run(() => one.ScanAsync(keyspace, query with { ResumeKey = resume }, Timeout, default).AsTask());
             Assert.Null(page.Failure);
             Assert.True(page.Items.Count <= limit);
-            rows.AddRange(page.Items.Select(item => $"{Encoding.UTF8.GetString(item.Key.Span)}={Encoding.UTF8.GetString(item.Value.Span)}"));
+            rows.AddRange(
+                page.Items.Select(item =>
+                    $"{Encoding.UTF8.GetString(item.Key.Span)}={Encoding.UTF8.GetString(item.Value.Span)}"
+                )
+            );
             resume = page.ResumeKey;
             if (resume is null)
                 return rows;

@@ -20,7 +20,9 @@ public sealed class TransactionRecoveryTests
 
         var reader = cluster.NewNode("reader");
         var started = cluster.World.Elapsed;
-        var read = cluster.Run(reader, () => reader.Begin().ReadAsync("ordered", "k"u8.ToArray(), TimeSpan.FromSeconds(10), default).AsTask());
+        var read = cluster.Run(reader, () =>
+            reader.Begin().ReadAsync("ordered", "k"u8.ToArray(), TimeSpan.FromSeconds(10), default).AsTask()
+        );
 
         Assert.Null(read.Failure);
         Assert.False(read.Found);
@@ -44,7 +46,10 @@ public sealed class TransactionRecoveryTests
 
         Assert.Equal(isViolated, HistoryCheck.Violations(cluster, [one]).Count > 0);
         if (!isViolated)
-            Assert.Equal((ErrorCode.TransactionConflict, Outcome.NotApplied), (one.Result!.Failure!.Code, one.Result.Failure.Outcome));
+            Assert.Equal(
+                (ErrorCode.TransactionConflict, Outcome.NotApplied),
+                (one.Result!.Failure!.Code, one.Result.Failure.Outcome)
+            );
     }
 
     [Fact]
@@ -74,7 +79,10 @@ public sealed class TransactionRecoveryTests
         var (node, one) = Prepare(cluster);
         cluster.Network.Cut(Anchor, "c");
         Assert.True(cluster.World.RunUntil(() => one.Result is not null, TimeSpan.FromSeconds(30)));
-        Assert.Equal((ErrorCode.OutcomeUnknown, Outcome.Unknown), (one.Result!.Failure!.Code, one.Result.Failure.Outcome));
+        Assert.Equal(
+            (ErrorCode.OutcomeUnknown, Outcome.Unknown),
+            (one.Result!.Failure!.Code, one.Result.Failure.Outcome)
+        );
         Assert.Equal(one.Id, one.Result.Failure.Transaction);
 
         cluster.Network.Heal();
@@ -89,8 +97,14 @@ public sealed class TransactionRecoveryTests
         Assert.Equal(2, cluster.VersionsOf(one.Id).Count());
     }
 
-    /// <summary>A transaction over two ranges at the moment in which the second is prepared and the first, its anchor, has decided nothing.</summary>
-    private static (ModelNode Node, ObservedTransaction Transaction) Prepare(ModelCluster cluster, TimeSpan? timeout = null)
+    /// <summary>
+    /// A transaction over two ranges at the moment in which the second is prepared and the first, its anchor, has
+    /// decided nothing.
+    /// </summary>
+    private static (ModelNode Node, ObservedTransaction Transaction) Prepare(
+        ModelCluster cluster,
+        TimeSpan? timeout = null
+    )
     {
         var node = cluster.NewNode("c");
         var one = new ObservedTransaction(node.Begin(), IsolationLevel.Snapshot, 0);
@@ -100,7 +114,12 @@ public sealed class TransactionRecoveryTests
             await one.WriteAsync("ordered", "k", "1");
             await one.CommitAsync(() => cluster.World.Now, timeout);
         });
-        Assert.True(cluster.World.RunUntil(() => cluster.Ranges.Values.Count(range => range.Intents.Any()) == 1, TimeSpan.FromSeconds(5)));
+        Assert.True(
+            cluster.World.RunUntil(
+                () => cluster.Ranges.Values.Count(range => range.Intents.Any()) == 1,
+                TimeSpan.FromSeconds(5)
+            )
+        );
         Assert.Equal(Anchor, cluster.RangeOf("ordered", "a").Node);
         Assert.Null(cluster.CommitOf(one.Id));
         return (node, one);

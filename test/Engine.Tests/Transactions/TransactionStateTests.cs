@@ -14,44 +14,50 @@ public sealed class TransactionStateTests
 {
     private static readonly TransactionId Id = new(new Timestamp(100UL << Timestamp.CounterBits), 1);
 
-    /// <summary>The checkpoint begins at one record and is written, slice by slice, while later ones are applied.</summary>
+    /// <summary>
+    /// The checkpoint begins at one record and is written, slice by slice, while later ones are applied.
+    /// </summary>
     [Fact]
     public void A_checkpoint_anywhere_and_the_log_behind_it_give_the_state_of_the_whole_log() =>
-        Gen.Select(Gen.Int, Gen.Int[1, 120], Gen.Int[0, 120], Gen.Int[1, 40]).Sample((seed, length, start, blockBytes) =>
-        {
-            var log = new TransactionLog(seed, length);
-            start = Math.Min(start, length);
-            var (store, state) = (new MvccStore(), new TransactionState());
-            foreach (var entry in log.Entries[..start])
-                TransactionLog.Apply(entry, store, state);
-            var capture = state.Capture();
-            var cursor = store.BeginCheckpoint();
-            var versions = new List<byte[]>();
-            foreach (var entry in log.Entries[start..])
-            {
-                if (!cursor.IsComplete)
-                    versions.Add(Records.Bytes(output => store.WriteSlice(cursor, output, blockBytes * 10)));
-                TransactionLog.Apply(entry, store, state);
-                store.CollectSlice(64);
-            }
+        Gen.Select(Gen.Int, Gen.Int[1, 120], Gen.Int[0, 120], Gen.Int[1, 40])
+            .Sample(
+                (seed, length, start, blockBytes) =>
+                {
+                    var log = new TransactionLog(seed, length);
+                    start = Math.Min(start, length);
+                    var (store, state) = (new MvccStore(), new TransactionState());
+                    foreach (var entry in log.Entries[..start])
+                        TransactionLog.Apply(entry, store, state);
+                    var capture = state.Capture();
+                    var cursor = store.BeginCheckpoint();
+                    var versions = new List<byte[]>();
+                    foreach (var entry in log.Entries[start..])
+                    {
+                        if (!cursor.IsComplete)
+                            versions.Add(Records.Bytes(output => store.WriteSlice(cursor, output, blockBytes * 10)));
+                        TransactionLog.Apply(entry, store, state);
+                        store.CollectSlice(64);
+                    }
 
-            while (!cursor.IsComplete)
-                versions.Add(Records.Bytes(output => store.WriteSlice(cursor, output, blockBytes * 10)));
+                    while (!cursor.IsComplete)
+                        versions.Add(Records.Bytes(output => store.WriteSlice(cursor, output, blockBytes * 10)));
 
-            var (loadedStore, loadedState) = (new MvccStore(), new TransactionState());
-            versions.ForEach(block => loadedStore.LoadBlock(block));
-            foreach (var block in capture.Blocks(blockBytes * 10))
-            {
-                Assert.True(TransactionStateCapture.IsBlock(block));
-                TransactionStateCapture.Load(block, loadedState);
-            }
+                    var (loadedStore, loadedState) = (new MvccStore(), new TransactionState());
+                    versions.ForEach(block => loadedStore.LoadBlock(block));
+                    foreach (var block in capture.Blocks(blockBytes * 10))
+                    {
+                        Assert.True(TransactionStateCapture.IsBlock(block));
+                        TransactionStateCapture.Load(block, loadedState);
+                    }
 
-            foreach (var entry in log.Entries[start..])
-                TransactionLog.Apply(entry, loadedStore, loadedState);
+                    foreach (var entry in log.Entries[start..])
+                        TransactionLog.Apply(entry, loadedStore, loadedState);
 
-            Assert.Equal(Dump(state), Dump(loadedState));
-            Assert.Equal(Dump(store), Dump(loadedStore));
-        }, iter: Effort.Of(80, 400));
+                    Assert.Equal(Dump(state), Dump(loadedState));
+                    Assert.Equal(Dump(store), Dump(loadedStore));
+                },
+                iter: Effort.Of(80, 400)
+            );
 
     [Fact]
     public void A_resolved_transaction_leaves_versions_with_their_origin()
@@ -114,7 +120,9 @@ public sealed class TransactionStateTests
         var (store, state) = (new MvccStore(), new TransactionState());
         Prepare(state, store, Id, at: 200, ("a", "1"));
 
-        Assert.Throws<InvalidDataException>(() => Prepare(state, store, new TransactionId(At(100), 2), at: 201, ("a", "2")));
+        Assert.Throws<InvalidDataException>(() =>
+            Prepare(state, store, new TransactionId(At(100), 2), at: 201, ("a", "2"))
+        );
     }
 
     [Fact]
@@ -133,13 +141,31 @@ public sealed class TransactionStateTests
 
     [Fact]
     public void Merged_interval_locks_hold_what_the_intervals_hold() =>
-        Gen.Select(Records.Intervals.Array[0, 6], Records.Keys).Sample((intervals, key) =>
-        {
-            var locked = new PreparedTransaction(Id, At(1), At(1), At(2), [], [], [], intervals, null, existed: false);
-            Assert.Equal(
-                intervals.Any(interval => key.Span.SequenceCompareTo(interval.Start) >= 0 && (interval.End is null || key.Span.SequenceCompareTo(interval.End) < 0)),
-                locked.LocksIntervalWith(key.Span));
-        });
+        Gen.Select(Records.Intervals.Array[0, 6], Records.Keys)
+            .Sample(
+                (intervals, key) =>
+                {
+                    var locked = new PreparedTransaction(
+                        Id,
+                        At(1),
+                        At(1),
+                        At(2),
+                        [],
+                        [],
+                        [],
+                        intervals,
+                        null,
+                        existed: false
+                    );
+                    Assert.Equal(
+                        intervals.Any(interval =>
+                            key.Span.SequenceCompareTo(interval.Start) >= 0
+                            && (interval.End is null || key.Span.SequenceCompareTo(interval.End) < 0)
+                        ),
+                        locked.LocksIntervalWith(key.Span)
+                    );
+                }
+            );
 
     [Fact]
     public void A_block_of_transactions_that_is_cut_short_or_damaged_is_refused()
@@ -149,15 +175,27 @@ public sealed class TransactionStateTests
         var block = Assert.Single(state.Capture().Blocks(1000));
 
         for (var length = 1; length < block.Length; length++)
-            Assert.Throws<InvalidDataException>(() => TransactionStateCapture.Load(block.AsSpan(0, length), new TransactionState()));
+            Assert.Throws<InvalidDataException>(() =>
+                TransactionStateCapture.Load(block.AsSpan(0, length), new TransactionState())
+            );
         Assert.Throws<InvalidDataException>(() => TransactionStateCapture.Load([.. block, 0], new TransactionState()));
-        Assert.Throws<InvalidDataException>(() => TransactionStateCapture.Load([130, .. block.AsSpan(1)], new TransactionState()));
-        Assert.Throws<InvalidDataException>(() => TransactionStateCapture.Load([129, 9, .. block.AsSpan(2)], new TransactionState()));
+        Assert.Throws<InvalidDataException>(() =>
+            TransactionStateCapture.Load([130, .. block.AsSpan(1)], new TransactionState())
+        );
+        Assert.Throws<InvalidDataException>(() =>
+            TransactionStateCapture.Load([129, 9, .. block.AsSpan(2)], new TransactionState())
+        );
     }
 
     private static Timestamp At(long milliseconds) => Timestamp.FromParts(milliseconds, 0);
 
-    private static void Prepare(TransactionState state, MvccStore store, TransactionId id, long at, params (string Key, string? Value)[] writes)
+    private static void Prepare(
+        TransactionState state,
+        MvccStore store,
+        TransactionId id,
+        long at,
+        params (string Key, string? Value)[] writes
+    )
     {
         var work = new TransactionWork
         {
@@ -165,14 +203,33 @@ public sealed class TransactionStateTests
             ReadTimestamp = At(at - 1),
             Deadline = At(at + 10_000),
             Generation = 1,
-            Writes = [.. writes.Select(write => new KeyWrite(
-                Records.Key(write.Key), write.Value is null ? WriteKind.Delete : WriteKind.Put, Records.Key(write.Value ?? ""), "", default, null))],
+            Writes =
+            [
+                .. writes.Select(write => new KeyWrite(
+                    Records.Key(write.Key),
+                    write.Value is null ? WriteKind.Delete : WriteKind.Put,
+                    Records.Key(write.Value ?? ""),
+                    "",
+                    default,
+                    null
+                )),
+            ],
         };
-        state.Apply(RangeRecordType.Prepare, At(at), Records.Encode(PreparedTransaction.Of(work, [new RangeId(1)], At(at), existed: false)), store);
+        state.Apply(
+            RangeRecordType.Prepare,
+            At(at),
+            Records.Encode(PreparedTransaction.Of(work, [new RangeId(1)], At(at), existed: false)),
+            store
+        );
     }
 
     private static void Resolve(TransactionState state, MvccStore store, TransactionId id, long at, long commit) =>
-        state.Apply(RangeRecordType.Resolve, At(at), Records.Bytes(output => ResolveCodec.Encode([new(id, At(commit))], output)), store);
+        state.Apply(
+            RangeRecordType.Resolve,
+            At(at),
+            Records.Bytes(output => ResolveCodec.Encode([new(id, At(commit))], output)),
+            store
+        );
 
     private static string Dump(MvccStore store)
     {
@@ -182,7 +239,12 @@ public sealed class TransactionStateTests
         {
             versions.Clear();
             store.History(Records.Key($"k{key:D2}").Span, int.MaxValue, versions);
-            shown.AddRange(versions.Select(version => $"{key} {version.Timestamp} {version.IsTombstone} {version.ExpiresAt} {Convert.ToHexString(version.Value.Span)}"));
+            shown.AddRange(
+                versions.Select(version =>
+                    $"{key} {version.Timestamp} {version.IsTombstone} {version.ExpiresAt} "
+                    + $"{Convert.ToHexString(version.Value.Span)}"
+                )
+            );
         }
 
         return string.Join('\n', shown);

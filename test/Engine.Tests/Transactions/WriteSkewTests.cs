@@ -12,10 +12,12 @@ public sealed class WriteSkewTests
     private const int Tries = 1_000;
 
     [Fact]
-    public void Serializable_transactions_never_skew() => Assert.DoesNotContain(Enumerable.Range(1, Tries), seed => Skews(seed, IsolationLevel.Serializable));
+    public void Serializable_transactions_never_skew() =>
+        Assert.DoesNotContain(Enumerable.Range(1, Tries), seed => Skews(seed, IsolationLevel.Serializable));
 
     [Fact]
-    public void Snapshots_do() => Assert.Contains(Enumerable.Range(1, Tries), seed => Skews(seed, IsolationLevel.Snapshot));
+    public void Snapshots_do() =>
+        Assert.Contains(Enumerable.Range(1, Tries), seed => Skews(seed, IsolationLevel.Snapshot));
 
     [Fact]
     public void Reads_that_are_not_validated_are_noticed()

@@ -52,7 +52,15 @@ public sealed class CheckpointPaceTests
     {
         _pace.Written(350_000);
 
-        Assert.Equal([CheckpointPace.LongestPause, CheckpointPace.LongestPause, CheckpointPace.LongestPause, TimeSpan.FromMilliseconds(50)], _pauses);
+        Assert.Equal(
+            [
+                CheckpointPace.LongestPause,
+                CheckpointPace.LongestPause,
+                CheckpointPace.LongestPause,
+                TimeSpan.FromMilliseconds(50),
+            ],
+            _pauses
+        );
     }
 
     [Fact]
@@ -92,13 +100,17 @@ public sealed class CheckpointPaceTests
         for (var i = 0; i < 2000; i++)
             rig.Write(RangeRig.Put($"k{i}", new string('x', 900)));
         var pauses = 0;
-        var slow = new CheckpointPace(() => 1, _ =>
-        {
-            Assert.Null(rig.Replica.Checkpoint(CancellationToken.None)); // one at a time
-            if (++pauses == 2)
-                Assert.False(rig.Replica.TryInstall(null!));
-            return false;
-        }, rig.Time);
+        var slow = new CheckpointPace(
+            () => 1,
+            _ =>
+            {
+                Assert.Null(rig.Replica.Checkpoint(CancellationToken.None)); // one at a time
+                if (++pauses == 2)
+                    Assert.False(rig.Replica.TryInstall(null!));
+                return false;
+            },
+            rig.Time
+        );
 
         Assert.NotNull(rig.Replica.Checkpoint(slow, CancellationToken.None));
 
@@ -117,7 +129,13 @@ public sealed class CheckpointPaceTests
     /// <summary>Bytes logged when the first checkpoint is due.</summary>
     private static long DueAfter(byte lastByte)
     {
-        using var log = WriteAheadLog.Open(TestLog.Small, new FaultyFileSystem(), TestLog.Directory, TestLog.Range, new Guid(1, 2, 3, [0, 0, 0, 0, 0, 0, 0, lastByte]));
+        using var log = WriteAheadLog.Open(
+            TestLog.Small,
+            new FaultyFileSystem(),
+            TestLog.Directory,
+            TestLog.Range,
+            new Guid(1, 2, 3, [0, 0, 0, 0, 0, 0, 0, lastByte])
+        );
         while (!log.ShouldCheckpoint(stateBytes: 0))
             log.Append(1);
         return log.BytesSinceCheckpoint;

@@ -24,7 +24,10 @@ public sealed class CheckpointTests
 
         using var again = TestLog.Open(_disk);
         using var reader = again.OpenNewestCheckpoint()!;
-        Assert.Equal((10ul, 3ul, "meta 10", 3), (reader.Lsn.Value, reader.Epoch.Value, Encoding.UTF8.GetString(reader.Meta.Span), reader.BlockCount));
+        Assert.Equal(
+            (10ul, 3ul, "meta 10", 3),
+            (reader.Lsn.Value, reader.Epoch.Value, Encoding.UTF8.GetString(reader.Meta.Span), reader.BlockCount)
+        );
         Assert.Equal(["a", new string('b', 700_000), "c"], Blocks(reader));
         Assert.Empty(reader.PassedOver);
         Assert.Equal(10ul, again.Recovery.CheckpointLsn.Value);
@@ -52,7 +55,8 @@ public sealed class CheckpointTests
     public void The_newest_two_are_kept_and_the_log_back_to_the_older_one()
     {
         using var log = TestLog.Open(_disk);
-        for (var i = 0; i < 60; i++) log.Append(4);
+        for (var i = 0; i < 60; i++)
+            log.Append(4);
         log.WriteCheckpoint(100);
         log.TruncatePrefix(new Lsn(240));
         Assert.Equal(1ul, log.FirstLsn.Value); // the empty state is the older one
@@ -72,7 +76,8 @@ public sealed class CheckpointTests
     {
         using (var log = TestLog.Open(_disk))
         {
-            for (var i = 0; i < 30; i++) log.Append(4);
+            for (var i = 0; i < 30; i++)
+                log.Append(4);
             log.WriteCheckpoint(60, "old", "state");
             log.WriteCheckpoint(100, "new", "state", "here");
             log.TruncatePrefix(new Lsn(101));
@@ -108,12 +113,16 @@ public sealed class CheckpointTests
     {
         using (var log = TestLog.Open(_disk))
         {
-            for (var i = 0; i < 30; i++) log.Append(4);
+            for (var i = 0; i < 30; i++)
+                log.Append(4);
             log.WriteCheckpoint(60);
             log.WriteCheckpoint(100);
         }
 
-        foreach (var name in _disk.ListFiles(TestLog.Directory).Where(f => f.EndsWith(".ckpt", StringComparison.Ordinal))) _disk.FlipBit(TestLog.Directory + "/" + name, 70, 3);
+        foreach (
+            var name in _disk.ListFiles(TestLog.Directory).Where(f => f.EndsWith(".ckpt", StringComparison.Ordinal))
+        )
+            _disk.FlipBit(TestLog.Directory + "/" + name, 70, 3);
         var truncated = _disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
         using (var log = TestLog.Open(_disk))
         {
@@ -150,14 +159,17 @@ public sealed class CheckpointTests
         var whole = Prepared();
         var (bytes, operations) = (whole.BytesWritten, whole.Operations);
         Write(whole);
-        for (var at = bytes + 1; at <= whole.BytesWritten; at++) Check(disk => disk.CrashAtByte = at, (int)at);
-        for (var index = operations; index < whole.Operations; index++) Check(disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
+        for (var at = bytes + 1; at <= whole.BytesWritten; at++)
+            Check(disk => disk.CrashAtByte = at, (int)at);
+        for (var index = operations; index < whole.Operations; index++)
+            Check(disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
 
         static FaultyFileSystem Prepared()
         {
             var disk = new FaultyFileSystem();
             var log = TestLog.Open(disk);
-            for (var i = 0; i < 20; i++) log.Append(4);
+            for (var i = 0; i < 20; i++)
+                log.Append(4);
             log.WriteCheckpoint(30, "thirty");
             log.WriteCheckpoint(50, "fifty", new string('5', 300));
             log.Dispose();
@@ -176,18 +188,34 @@ public sealed class CheckpointTests
             var disk = Prepared();
             plan(disk);
             var crash = Record.Exception(() => Write(disk));
-            Assert.True(crash is SimulatedCrashException or WalBrokenException { InnerException: SimulatedCrashException } || disk.Crashed, $"{crash}");
+            Assert.True(
+                crash is SimulatedCrashException or WalBrokenException { InnerException: SimulatedCrashException }
+                    || disk.Crashed,
+                $"{crash}"
+            );
 
             using var log = TestLog.Open(disk.AfterPowerLoss(CrashOutcome.Random(seed)));
             using var reader = log.OpenNewestCheckpoint()!;
             Assert.Empty(reader.PassedOver);
-            Assert.Equal(reader.Lsn.Value == 70 ? ["seventy", new string('7', 600)] : ["fifty", new string('5', 300)], Blocks(reader));
-            Assert.Equal(TestLog.Entries(reader.Lsn.Value + 1, 80 - (int)reader.Lsn.Value, 1), log.ReplayFrom(reader.Lsn.Next).Select(Entry.Of));
+            Assert.Equal(
+                reader.Lsn.Value == 70 ? ["seventy", new string('7', 600)] : ["fifty", new string('5', 300)],
+                Blocks(reader)
+            );
+            Assert.Equal(
+                TestLog.Entries(reader.Lsn.Value + 1, 80 - (int)reader.Lsn.Value, 1),
+                log.ReplayFrom(reader.Lsn.Next).Select(Entry.Of)
+            );
         }
     }
 
-    private static List<string> Blocks(CheckpointReader reader) => [.. reader.ReadBlocks().Select(b => Encoding.UTF8.GetString(b.Span))];
+    private static List<string> Blocks(CheckpointReader reader) =>
+        [.. reader.ReadBlocks().Select(b => Encoding.UTF8.GetString(b.Span))];
 
     private List<ulong> Checkpoints() =>
-        [.. _disk.ListFiles(TestLog.Directory).Where(f => f.EndsWith(".ckpt", StringComparison.Ordinal)).Select(f => ulong.Parse(f.AsSpan(11, 20)))];
+        [
+            .. _disk
+                .ListFiles(TestLog.Directory)
+                .Where(f => f.EndsWith(".ckpt", StringComparison.Ordinal))
+                .Select(f => ulong.Parse(f.AsSpan(11, 20))),
+        ];
 }

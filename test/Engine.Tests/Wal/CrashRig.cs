@@ -21,14 +21,19 @@ internal abstract record LogStep
     public sealed record Reopen : LogStep;
 }
 
-/// <summary>What a log holds: a snapshot's LSN (zero: it began empty) and every record since, truncated prefixes included.</summary>
+/// <summary>
+/// What a log holds: a snapshot's LSN (zero: it began empty) and every record since, truncated prefixes included.
+/// </summary>
 internal sealed record LogContent(ulong Snapshot, List<Entry> Entries)
 {
     public ulong LastLsn => Entries.Count == 0 ? Snapshot : Entries[^1].Lsn;
 
     /// <summary>Whether a log shows this; of the records those that it retains.</summary>
     public bool IsShownBy(WriteAheadLog log, List<Entry> read) =>
-        log.LastLsn.Value == LastLsn && log.FirstLsn.Value > Snapshot && log.CheckpointLsn.Value >= Snapshot && read.SequenceEqual(From(log.FirstLsn.Value));
+        log.LastLsn.Value == LastLsn
+        && log.FirstLsn.Value > Snapshot
+        && log.CheckpointLsn.Value >= Snapshot
+        && read.SequenceEqual(From(log.FirstLsn.Value));
 
     public LogContent Append(List<Entry> entries) => this with { Entries = [.. Entries, .. entries] };
 
@@ -38,9 +43,9 @@ internal sealed record LogContent(ulong Snapshot, List<Entry> Entries)
 }
 
 /// <summary>
-/// Runs steps on a disk until they end or the machine stops, beside a naive model: the records that were acknowledged. After
-/// a stop the recovered log must be the model before or after the one step that was under way: nothing acknowledged is
-/// missing, nothing is there by half.
+/// Runs steps on a disk until they end or the machine stops, beside a naive model: the records that were acknowledged.
+/// After a stop the recovered log must be the model before or after the one step that was under way: nothing
+/// acknowledged is missing, nothing is there by half.
 /// </summary>
 internal sealed class CrashRig
 {
@@ -61,7 +66,8 @@ internal sealed class CrashRig
         try
         {
             var log = TestLog.Open(disk);
-            foreach (var step in steps) log = Take(disk, log, step);
+            foreach (var step in steps)
+                log = Take(disk, log, step);
             log.Dispose();
             Finished = !disk.Crashed; // closing swallows it
         }
@@ -85,13 +91,23 @@ internal sealed class CrashRig
             if (!Acknowledged.IsShownBy(log, found))
             {
                 Acknowledged = UnderWay;
-                if (Acknowledged is { Snapshot: > 0 and var snapshot, Entries.Count: 0 }) (_olderCheckpoint, _newestCheckpoint) = (snapshot, snapshot);
+                if (Acknowledged is { Snapshot: > 0 and var snapshot, Entries.Count: 0 })
+                    (_olderCheckpoint, _newestCheckpoint) = (snapshot, snapshot);
             }
 
             Assert.Equal(Acknowledged.From(log.FirstLsn.Value), found);
-            Assert.True(Acknowledged.IsShownBy(log, found), $"last {log.LastLsn} checkpoint {log.CheckpointLsn} of {Acknowledged.LastLsn}, snapshot {Acknowledged.Snapshot}");
-            Assert.True(log.FirstLsn.Value <= _olderCheckpoint + 1 || log.CheckpointLsn.Value >= _newestCheckpoint, "the log was truncated too far");
-            Assert.DoesNotContain(disk.ListFiles(TestLog.Directory), f => f.StartsWith("install", StringComparison.Ordinal) || f.EndsWith(".tmp", StringComparison.Ordinal));
+            Assert.True(
+                Acknowledged.IsShownBy(log, found),
+                $"last {log.LastLsn} checkpoint {log.CheckpointLsn} of {Acknowledged.LastLsn}, "
+                    + $"snapshot {Acknowledged.Snapshot}"
+            );
+            Assert.True(
+                log.FirstLsn.Value <= _olderCheckpoint + 1 || log.CheckpointLsn.Value >= _newestCheckpoint,
+                "the log was truncated too far"
+            );
+            Assert.DoesNotContain(disk.ListFiles(TestLog.Directory), f =>
+                f.StartsWith("install", StringComparison.Ordinal) || f.EndsWith(".tmp", StringComparison.Ordinal)
+            );
             CheckNewest(log);
             var more = log.Append(2, Math.Max(1, log.LastEpoch.Value));
             found.AddRange(more);
@@ -108,9 +124,13 @@ internal sealed class CrashRig
     {
         using var reader = log.OpenNewestCheckpoint();
         Assert.Equal(log.CheckpointLsn.Value, reader?.Lsn.Value ?? 0);
-        if (reader is null) return;
+        if (reader is null)
+            return;
         Assert.Empty(reader.PassedOver);
-        Assert.Equal(["one block", $"state at {reader.Lsn}"], reader.ReadBlocks().Select(b => System.Text.Encoding.UTF8.GetString(b.Span)));
+        Assert.Equal(
+            ["one block", $"state at {reader.Lsn}"],
+            reader.ReadBlocks().Select(b => System.Text.Encoding.UTF8.GetString(b.Span))
+        );
     }
 
     private WriteAheadLog Take(FaultyFileSystem disk, WriteAheadLog log, LogStep step)
@@ -122,7 +142,8 @@ internal sealed class CrashRig
                 UnderWay = Acknowledged.Append(TestLog.Entries(log.LastLsn.Value + 1, append.Records, epoch));
                 log.Append(append.Records, epoch);
                 break;
-            case LogStep.TruncateSuffix { From: var from } when from > log.CheckpointLsn.Value && from >= log.FirstLsn.Value:
+            case LogStep.TruncateSuffix { From: var from }
+                when from > log.CheckpointLsn.Value && from >= log.FirstLsn.Value:
                 UnderWay = Acknowledged.Before(from);
                 log.TruncateSuffix(new Lsn(from));
                 break;

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 
-/// <summary>Bytes that changed at rest: the log is read as it was, or said to be damaged; never quietly shorter.</summary>
+/// <summary>
+/// Bytes that changed at rest: the log is read as it was, or said to be damaged; never quietly shorter.
+/// </summary>
 public sealed class DamageTests
 {
     // A small log of three segments, and where its last batch begins.
@@ -45,7 +47,8 @@ public sealed class DamageTests
             {
                 using var log = TestLog.Open(disk);
                 var found = log.ReadAll();
-                if (found.SequenceEqual(expected)) return;
+                if (found.SequenceEqual(expected))
+                    return;
                 Assert.Equal(expected[..^BatchSizes[^1]], found);
                 Assert.True(log.Recovery.TornBytes > 0);
                 Assert.Equal(place.Path, log.Recovery.TornFile);
@@ -89,10 +92,17 @@ public sealed class DamageTests
     public void All_segments_missing_beside_other_parts_of_the_replica_is_corruption()
     {
         var disk = Filled(closed: true, out _);
-        HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation).Write(new(new Epoch(1), "node1", Guid.Empty, 0, default));
-        foreach (var segment in TestLog.Segments(disk)) disk.Delete(segment);
+        HardStateFile
+            .Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation)
+            .Write(new(new Epoch(1), "node1", Guid.Empty, 0, default));
+        foreach (var segment in TestLog.Segments(disk))
+            disk.Delete(segment);
 
-        Assert.Contains("hard-state-a", Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "hard-state-a",
+            Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).Reason,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -100,7 +110,8 @@ public sealed class DamageTests
     {
         var disk = Filled(closed: false, out _);
         var segment = TestLog.Segments(disk)[^1];
-        using (var file = disk.Open(segment)) file.SetLength(SegmentHeader.Bytes + BatchFrame.Bytes + 10);
+        using (var file = disk.Open(segment))
+            file.SetLength(SegmentHeader.Bytes + BatchFrame.Bytes + 10);
 
         Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk));
     }
@@ -114,9 +125,14 @@ public sealed class DamageTests
         var end = disk.ReadAll(TestLog.Segments(disk)[0]).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         log.Append(1);
         log.WriteCheckpoint(6);
-        using (var file = disk.Open(TestLog.Segments(disk)[0])) file.Write(end, new byte[1000]);
+        using (var file = disk.Open(TestLog.Segments(disk)[0]))
+            file.Write(end, new byte[1000]);
 
-        Assert.Contains("before its checkpoint", Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "before its checkpoint",
+            Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).Reason,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -134,13 +150,18 @@ public sealed class DamageTests
         var disk = new FaultyFileSystem();
         var log = TestLog.Open(disk);
         entries = [];
-        foreach (var size in BatchSizes) entries.AddRange(log.Append(size));
-        if (closed) log.Dispose();
+        foreach (var size in BatchSizes)
+            entries.AddRange(log.Append(size));
+        if (closed)
+            log.Dispose();
         Assert.Equal(3, TestLog.Segments(disk).Count);
         return disk;
     }
 
-    private static void ForEveryByte(bool closed, Action<FaultyFileSystem, List<Entry>, (string Path, int Offset)> check)
+    private static void ForEveryByte(
+        bool closed,
+        Action<FaultyFileSystem, List<Entry>, (string Path, int Offset)> check
+    )
     {
         var original = Filled(closed, out var entries);
         foreach (var path in TestLog.Segments(original))

@@ -43,14 +43,25 @@ public sealed class DiskFailureTests
     {
         LogStep[] steps =
         [
-            new LogStep.Append(20, 1), new LogStep.Append(30, 1), new LogStep.Checkpoint(30), new LogStep.Append(40, 2), new LogStep.TruncateSuffix(60),
-            new LogStep.Append(10, 3), new LogStep.Checkpoint(55), new LogStep.TruncatePrefix(55), new LogStep.Reopen(), new LogStep.Append(1, 3),
+            new LogStep.Append(20, 1),
+            new LogStep.Append(30, 1),
+            new LogStep.Checkpoint(30),
+            new LogStep.Append(40, 2),
+            new LogStep.TruncateSuffix(60),
+            new LogStep.Append(10, 3),
+            new LogStep.Checkpoint(55),
+            new LogStep.TruncatePrefix(55),
+            new LogStep.Reopen(),
+            new LogStep.Append(1, 3),
         ];
         var whole = new FaultyFileSystem();
         new CrashRig().Run(whole, steps);
         for (var failing = 0; failing < whole.Operations; failing++)
         {
-            var disk = new FaultyFileSystem { Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None };
+            var disk = new FaultyFileSystem
+            {
+                Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None,
+            };
             var rig = new CrashRig();
             rig.Run(disk, steps);
             rig.Check(disk.AfterPowerLoss(CrashOutcome.Random(failing)));
@@ -62,8 +73,17 @@ public sealed class DiskFailureTests
     {
         LogStep[] steps =
         [
-            new LogStep.Append(20, 1), new LogStep.Append(30, 1), new LogStep.Checkpoint(30), new LogStep.Append(40, 2), new LogStep.TruncateSuffix(60),
-            new LogStep.Append(10, 3), new LogStep.Checkpoint(55), new LogStep.TruncatePrefix(55), new LogStep.Append(5, 3), new LogStep.Install(90, 4), new LogStep.Append(3, 4),
+            new LogStep.Append(20, 1),
+            new LogStep.Append(30, 1),
+            new LogStep.Checkpoint(30),
+            new LogStep.Append(40, 2),
+            new LogStep.TruncateSuffix(60),
+            new LogStep.Append(10, 3),
+            new LogStep.Checkpoint(55),
+            new LogStep.TruncatePrefix(55),
+            new LogStep.Append(5, 3),
+            new LogStep.Install(90, 4),
+            new LogStep.Append(3, 4),
         ];
         var whole = new FaultyFileSystem();
         new CrashRig().Run(whole, steps);
@@ -71,10 +91,14 @@ public sealed class DiskFailureTests
         {
             foreach (var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.Random(failing) })
             {
-                var disk = new FaultyFileSystem { Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None };
+                var disk = new FaultyFileSystem
+                {
+                    Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None,
+                };
                 var rig = new CrashRig();
                 rig.Run(disk, steps);
-                var again = disk.AfterProcessKill(); // what a failed sync dropped is still in the cache, and looks as if it were on the disk
+                // What a failed sync dropped is still in the cache, and looks as if it were on the disk.
+                var again = disk.AfterProcessKill();
                 rig.Check(again);
                 rig.Check(again.AfterPowerLoss(outcome));
             }
@@ -91,7 +115,10 @@ public sealed class DiskFailureTests
         {
             for (var second = 0; second < 12; second++)
             {
-                var disk = new FaultyFileSystem { Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None };
+                var disk = new FaultyFileSystem
+                {
+                    Faults = o => o.Index == failing ? DiskFault.InputOutput : DiskFault.None,
+                };
                 var rig = new CrashRig();
                 rig.Run(disk, steps);
                 var again = disk.AfterProcessKill();
@@ -161,7 +188,16 @@ public sealed class DiskFailureTests
     public void The_reserve_is_left_free_for_checkpoints()
     {
         _disk.CapacityBytes = 64 << 10;
-        using var log = WriteAheadLog.Open(TestLog.Small with { ReservedFreeBytes = 20 << 10 }, _disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
+        using var log = WriteAheadLog.Open(
+            TestLog.Small with
+            {
+                ReservedFreeBytes = 20 << 10,
+            },
+            _disk,
+            TestLog.Directory,
+            TestLog.Range,
+            TestLog.Incarnation
+        );
         Assert.Throws<DiskFullException>(() => Forever(() => log.Append(7)));
 
         Assert.True(_disk.FreeBytes("/") >= 20 << 10);
@@ -175,7 +211,16 @@ public sealed class DiskFailureTests
     [Fact]
     public void Half_of_the_reserve_is_for_first_records_of_leaders_and_the_rest_is_left()
     {
-        using var log = WriteAheadLog.Open(TestLog.Small with { ReservedFreeBytes = 64 << 10 }, _disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
+        using var log = WriteAheadLog.Open(
+            TestLog.Small with
+            {
+                ReservedFreeBytes = 64 << 10,
+            },
+            _disk,
+            TestLog.Directory,
+            TestLog.Range,
+            TestLog.Incarnation
+        );
         _disk.CapacityBytes = _disk.UsedBytes + (48 << 10);
         var (appended, isFull) = (0, false);
         while (!isFull && appended < 1000)
@@ -214,7 +259,8 @@ public sealed class DiskFailureTests
     {
         using var log = TestLog.Open(_disk);
         var acknowledged = log.Append(10);
-        _disk.Faults = o => o.Path.Contains("truncate-suffix", StringComparison.Ordinal) ? DiskFault.Full : DiskFault.None;
+        _disk.Faults = o =>
+            o.Path.Contains("truncate-suffix", StringComparison.Ordinal) ? DiskFault.Full : DiskFault.None;
 
         Assert.Throws<DiskFullException>(() => log.TruncateSuffix(new Lsn(3)));
         Assert.Equal(acknowledged, log.ReadAll());
@@ -241,6 +287,7 @@ public sealed class DiskFailureTests
 
     private static void Forever(Action action)
     {
-        for (var i = 0; i < 1_000_000; i++) action();
+        for (var i = 0; i < 1_000_000; i++)
+            action();
     }
 }

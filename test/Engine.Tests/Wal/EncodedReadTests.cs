@@ -48,15 +48,25 @@ public sealed class EncodedReadTests
         }
 
         Assert.Equal(log.ReadAll(), other.ReadAll());
-        Assert.Equal((log.LastLsn, log.LastEpoch, log.LastTimestamp), (other.LastLsn, other.LastEpoch, other.LastTimestamp));
+        Assert.Equal(
+            (log.LastLsn, log.LastEpoch, log.LastTimestamp),
+            (other.LastLsn, other.LastEpoch, other.LastTimestamp)
+        );
     }
 
     [Fact]
     public void Records_larger_than_any_window_come_whole()
     {
-        using var log = WriteAheadLog.Open(new WalOptions(), _disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
+        using var log = WriteAheadLog.Open(
+            new WalOptions(),
+            _disk,
+            TestLog.Directory,
+            TestLog.Range,
+            TestLog.Incarnation
+        );
         using var batch = new WalBatch();
-        for (var lsn = 1ul; lsn <= 5; lsn++) batch.Add(1, 0, new Epoch(1), new Lsn(lsn), default, new byte[lsn * 70_000]);
+        for (var lsn = 1ul; lsn <= 5; lsn++)
+            batch.Add(1, 0, new Epoch(1), new Lsn(lsn), default, new byte[lsn * 70_000]);
         log.Append(batch);
 
         var destination = new ArrayBufferWriter<byte>();
@@ -79,7 +89,14 @@ public sealed class EncodedReadTests
         log.TruncatePrefix(new Lsn(200));
 
         Assert.NotEqual(1ul, log.FirstLsn.Value);
-        Assert.Equal(log.FirstLsn, Assert.Throws<LogTruncatedException>(() => log.ReadEncoded(new Lsn(log.FirstLsn.Value - 1), 1000, destination, out _)).FirstLsn);
+        Assert.Equal(
+            log.FirstLsn,
+            Assert
+                .Throws<LogTruncatedException>(() =>
+                    log.ReadEncoded(new Lsn(log.FirstLsn.Value - 1), 1000, destination, out _)
+                )
+                .FirstLsn
+        );
         Assert.Throws<LogTruncatedException>(() => log.ReadEncoded(Lsn.Zero, 1000, destination, out _));
         log.ReadEncoded(log.FirstLsn, int.MaxValue, destination, out last);
         Assert.Equal(encoded.Skip((int)log.FirstLsn.Value - 1).SelectMany(b => b), destination.WrittenSpan.ToArray());
@@ -92,15 +109,29 @@ public sealed class EncodedReadTests
         var segment = TestLog.Segments(_disk)[1];
         _disk.FlipBit(segment, 500, 3);
 
-        Assert.Equal(segment, Assert.Throws<WalCorruptionException>(() => log.ReadEncoded(new Lsn(1), int.MaxValue, new ArrayBufferWriter<byte>(), out _)).File);
+        Assert.Equal(
+            segment,
+            Assert
+                .Throws<WalCorruptionException>(() =>
+                    log.ReadEncoded(new Lsn(1), int.MaxValue, new ArrayBufferWriter<byte>(), out _)
+                )
+                .File
+        );
     }
 
     /// <summary>Per call a file is opened and a list of segments made; per record nothing.</summary>
     [Fact]
     public void Nothing_is_allocated_per_record()
     {
-        using var log = WriteAheadLog.Open(new WalOptions(), _disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
-        for (var i = 0; i < 20; i++) log.Append(100);
+        using var log = WriteAheadLog.Open(
+            new WalOptions(),
+            _disk,
+            TestLog.Directory,
+            TestLog.Range,
+            TestLog.Incarnation
+        );
+        for (var i = 0; i < 20; i++)
+            log.Append(100);
         var destination = new ArrayBufferWriter<byte>(1 << 20);
         log.ReadEncoded(new Lsn(1), int.MaxValue, destination, out _);
         destination.ResetWrittenCount();
@@ -118,7 +149,8 @@ public sealed class EncodedReadTests
         foreach (var record in encoded.Skip(from))
         {
             total += record.Length;
-            if (total > maxBytes) break;
+            if (total > maxBytes)
+                break;
             expected.Add(record);
         }
 

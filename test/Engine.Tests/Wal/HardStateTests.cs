@@ -21,7 +21,8 @@ public sealed class HardStateTests
     {
         var disk = Prepared();
         var file = Open(disk);
-        for (var i = 1; i <= 5; i++) file.Write(State(i));
+        for (var i = 1; i <= 5; i++)
+            file.Write(State(i));
 
         Assert.Equal(Text(State(5)), Text(file.Read()));
         Assert.Equal(Text(State(5)), Text(Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced)).Read()));
@@ -33,8 +34,10 @@ public sealed class HardStateTests
         var whole = Prepared();
         var (firstByte, firstOperation) = (whole.BytesWritten, whole.Operations);
         Assert.Equal(4, WriteFour(whole));
-        for (var at = firstByte + 1; at <= whole.BytesWritten; at += 41) Check(disk => disk.CrashAtByte = at, (int)at);
-        for (var index = firstOperation; index < whole.Operations; index++) Check(disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
+        for (var at = firstByte + 1; at <= whole.BytesWritten; at += 41)
+            Check(disk => disk.CrashAtByte = at, (int)at);
+        for (var index = firstOperation; index < whole.Operations; index++)
+            Check(disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
 
         static int WriteFour(FaultyFileSystem disk)
         {
@@ -42,7 +45,8 @@ public sealed class HardStateTests
             try
             {
                 var file = Open(disk);
-                for (; written < 4; written++) file.Write(State(written + 1));
+                for (; written < 4; written++)
+                    file.Write(State(written + 1));
             }
             catch (Exception exception) when (exception is WalBrokenException or SimulatedCrashException)
             {
@@ -54,7 +58,9 @@ public sealed class HardStateTests
 
         static void Check(Action<FaultyFileSystem> plan, int seed)
         {
-            foreach (var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(seed) })
+            foreach (
+                var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(seed) }
+            )
             {
                 var disk = Prepared();
                 plan(disk);
@@ -65,7 +71,8 @@ public sealed class HardStateTests
                 Assert.Contains(found, new[] { written == 0 ? "" : Text(State(written)), Text(State(written + 1)) });
 
                 // Mended: one slot may rot now, and the promise is still known.
-                if (found.Length > 0) disk.FlipBit(seed % 2 == 0 ? SlotA : SlotB, 60, 1);
+                if (found.Length > 0)
+                    disk.FlipBit(seed % 2 == 0 ? SlotA : SlotB, 60, 1);
                 Assert.Equal(found, Text(Open(disk).Read()));
 
                 // A second process reads the cache that a killed one left, and must not forget that in a power loss.
@@ -80,7 +87,8 @@ public sealed class HardStateTests
     {
         var disk = Prepared();
         var file = Open(disk);
-        for (var i = 1; i <= 3; i++) file.Write(State(i));
+        for (var i = 1; i <= 3; i++)
+            file.Write(State(i));
         for (var offset = 0; offset < 4096; offset += 7)
         {
             foreach (var slot in new[] { SlotA, SlotB })
@@ -95,7 +103,9 @@ public sealed class HardStateTests
         }
     }
 
-    /// <summary>A write that power takes away may leave anything of what it wrote to, also where it wrote what was there.</summary>
+    /// <summary>
+    /// A write that power takes away may leave anything of what it wrote to, also where it wrote what was there.
+    /// </summary>
     [Fact]
     public void The_damaged_slot_is_written_before_the_only_sound_one()
     {
@@ -105,7 +115,8 @@ public sealed class HardStateTests
             List<string> written = [];
             disk.Faults = operation =>
             {
-                if (operation.Kind == DiskOperationKind.Write) written.Add(operation.Path);
+                if (operation.Kind == DiskOperationKind.Write)
+                    written.Add(operation.Path);
                 return DiskFault.None;
             };
             Assert.True(Open(disk).Repaired);
@@ -121,19 +132,26 @@ public sealed class HardStateTests
             var whole = WithDamaged(slot);
             var (firstByte, firstOperation) = (whole.BytesWritten, whole.Operations);
             Assert.True(Open(whole).Repaired);
-            for (var at = firstByte + 1; at <= whole.BytesWritten; at += 41) Check(slot, disk => disk.CrashAtByte = at, (int)at);
-            for (var index = firstOperation; index < whole.Operations; index++) Check(slot, disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
+            for (var at = firstByte + 1; at <= whole.BytesWritten; at += 41)
+                Check(slot, disk => disk.CrashAtByte = at, (int)at);
+            for (var index = firstOperation; index < whole.Operations; index++)
+                Check(slot, disk => disk.Faults = o => o.Index == index ? DiskFault.Crash : DiskFault.None, index);
         }
 
         static void Check(string slot, Action<FaultyFileSystem> plan, int seed)
         {
-            foreach (var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(seed) })
+            foreach (
+                var outcome in new[] { CrashOutcome.LoseUnsynced, CrashOutcome.KeepUnsynced, CrashOutcome.Random(seed) }
+            )
             {
                 var disk = WithDamaged(slot);
                 plan(disk);
                 Record.Exception(() => Open(disk));
                 Assert.True(disk.Crashed);
-                Assert.Equal((slot, seed, Text(State(2))), (slot, seed, Text(Open(disk.AfterPowerLoss(outcome)).Read())));
+                Assert.Equal(
+                    (slot, seed, Text(State(2))),
+                    (slot, seed, Text(Open(disk.AfterPowerLoss(outcome)).Read()))
+                );
             }
         }
     }
@@ -154,7 +172,11 @@ public sealed class HardStateTests
 
         disk.FlipBit(SlotA, 50, 0);
         disk.FlipBit(SlotB, 3000, 0);
-        Assert.Contains("both", Assert.Throws<WalCorruptionException>(() => Open(disk)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "both",
+            Assert.Throws<WalCorruptionException>(() => Open(disk)).Reason,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -163,8 +185,12 @@ public sealed class HardStateTests
         var disk = Prepared();
         Open(disk).Write(State(1));
 
-        Assert.Throws<WalCorruptionException>(() => HardStateFile.Open(disk, TestLog.Directory, new(8), TestLog.Incarnation));
-        Assert.Throws<WalCorruptionException>(() => HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, Guid.Empty));
+        Assert.Throws<WalCorruptionException>(() =>
+            HardStateFile.Open(disk, TestLog.Directory, new(8), TestLog.Incarnation)
+        );
+        Assert.Throws<WalCorruptionException>(() =>
+            HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, Guid.Empty)
+        );
     }
 
     [Fact]
@@ -232,9 +258,17 @@ public sealed class HardStateTests
     public void Names_and_extensions_have_bounds()
     {
         var file = Open(Prepared());
-        file.Write(State(1) with { PromisedNode = new string('n', 255), Extension = new byte[HardStateFile.MaxExtensionBytes] });
+        file.Write(
+            State(1) with
+            {
+                PromisedNode = new string('n', 255),
+                Extension = new byte[HardStateFile.MaxExtensionBytes],
+            }
+        );
         Assert.Throws<ArgumentException>(() => file.Write(State(1) with { PromisedNode = new string('ü', 128) }));
-        Assert.Throws<ArgumentException>(() => file.Write(State(1) with { Extension = new byte[HardStateFile.MaxExtensionBytes + 1] }));
+        Assert.Throws<ArgumentException>(() =>
+            file.Write(State(1) with { Extension = new byte[HardStateFile.MaxExtensionBytes + 1] })
+        );
     }
 
     private static FaultyFileSystem WithDamaged(string slot)
@@ -254,10 +288,15 @@ public sealed class HardStateTests
         return disk;
     }
 
-    private static HardStateFile Open(IWalFileSystem disk) => HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
+    private static HardStateFile Open(IWalFileSystem disk) =>
+        HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation);
 
-    private static HardState State(int i) => new(new Epoch((ulong)i), $"node{i}", new Guid(i, 2, 3, new byte[8]), (byte)(i % 3), new byte[] { 1, (byte)i });
+    private static HardState State(int i) =>
+        new(new Epoch((ulong)i), $"node{i}", new Guid(i, 2, 3, new byte[8]), (byte)(i % 3), new byte[] { 1, (byte)i });
 
     private static string Text(HardState? state) =>
-        state is null ? "" : $"{state.PromisedEpoch} {state.PromisedNode} {state.PromisedNonce} {state.ReplicaState} {Convert.ToHexString(state.Extension.Span)}";
+        state is null
+            ? ""
+            : $"{state.PromisedEpoch} {state.PromisedNode} {state.PromisedNonce} {state.ReplicaState} "
+                + $"{Convert.ToHexString(state.Extension.Span)}";
 }

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Wal;
 
-/// <summary>The real file system: real files, real error numbers, and errors injected into the system calls themselves.</summary>
+/// <summary>
+/// The real file system: real files, real error numbers, and errors injected into the system calls themselves.
+/// </summary>
 public sealed class NativeFileSystemTests : IDisposable
 {
     private const string InjectionVariable = "GRAINDB_TEST_INJECTED";
@@ -15,7 +17,8 @@ public sealed class NativeFileSystemTests : IDisposable
 
     public void Dispose()
     {
-        if (Directory.Exists(_directory)) Directory.Delete(_directory, recursive: true);
+        if (Directory.Exists(_directory))
+            Directory.Delete(_directory, recursive: true);
     }
 
     [Fact]
@@ -25,12 +28,15 @@ public sealed class NativeFileSystemTests : IDisposable
         List<Entry> expected = [];
         using (var log = Open(path))
         {
-            for (var i = 0; i < 60; i++) expected.AddRange(log.Append(5));
+            for (var i = 0; i < 60; i++)
+                expected.AddRange(log.Append(5));
             log.WriteCheckpoint(100, "state");
             log.WriteCheckpoint(200, "state", new string('x', 1 << 20));
             Assert.True(log.TruncatePrefix(new Lsn(201)) > 0);
             log.TruncateSuffix(new Lsn(291));
-            HardStateFile.Open(_files, path, TestLog.Range, TestLog.Incarnation).Write(new(new Epoch(9), "node1", Guid.Empty, 1, new byte[] { 1 }));
+            HardStateFile
+                .Open(_files, path, TestLog.Range, TestLog.Incarnation)
+                .Write(new(new Epoch(9), "node1", Guid.Empty, 1, new byte[] { 1 }));
         }
 
         using var again = Open(path);
@@ -38,7 +44,10 @@ public sealed class NativeFileSystemTests : IDisposable
         Assert.Equal(expected.Where(e => e.Lsn >= again.FirstLsn.Value && e.Lsn <= 290), again.ReadAll());
         using var reader = again.OpenNewestCheckpoint()!;
         Assert.Equal((200ul, 2L), (reader.Lsn.Value, reader.BlockCount));
-        Assert.Equal(9ul, HardStateFile.Open(_files, path, TestLog.Range, TestLog.Incarnation).Read()!.PromisedEpoch.Value);
+        Assert.Equal(
+            9ul,
+            HardStateFile.Open(_files, path, TestLog.Range, TestLog.Incarnation).Read()!.PromisedEpoch.Value
+        );
         Assert.Equal(0, WalInspector.Verify(_files, Path.Combine(_directory, "node1"), TextWriter.Null));
     }
 
@@ -56,14 +65,20 @@ public sealed class NativeFileSystemTests : IDisposable
             file.Sync();
             var bytes = new byte[20];
             Assert.Equal(20, file.Read(0, bytes));
-            Assert.Equal(new byte[10].AsSpan(5).ToArray(), bytes.AsSpan(0, 5).ToArray());
+            Assert.Equal(
+                new byte[10]
+                    .AsSpan(5)
+                    .ToArray(),
+                bytes.AsSpan(0, 5).ToArray()
+            );
             Assert.Equal("hello"u8.ToArray(), bytes.AsSpan(5, 5).ToArray());
             Assert.Equal(3, file.Read(9_997, bytes));
             file.SetLength(7);
             Assert.Equal(7, file.Length);
         }
 
-        using (var replaced = _files.Create(Path.Combine(_directory, "b"))) replaced.Write(0, "old"u8);
+        using (var replaced = _files.Create(Path.Combine(_directory, "b")))
+            replaced.Write(0, "old"u8);
         using var open = _files.OpenRead(Path.Combine(_directory, "b"));
         _files.Rename(path, Path.Combine(_directory, "b"));
         _files.SyncDirectory(_directory);
@@ -83,7 +98,8 @@ public sealed class NativeFileSystemTests : IDisposable
     public void Failed_calls_are_reported_with_their_error_number()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "uses Linux devices");
-        const int invalidArgument = 22, notFound = 2;
+        const int invalidArgument = 22,
+            notFound = 2;
 
         // A character device has nothing to sync: the kernel says EINVAL, which the framework's own flush swallows.
         using var device = _files.Open("/dev/zero");
@@ -111,7 +127,8 @@ public sealed class NativeFileSystemTests : IDisposable
 
         var exception = Assert.ThrowsAny<IOException>(() => file.Preallocate(tooMuch));
 
-        Assert.True(exception is DiskFullException or WalIOException { Errno: 27 }, $"{exception}"); // ENOSPC, or EFBIG above the largest file
+        // ENOSPC, or EFBIG above the largest file.
+        Assert.True(exception is DiskFullException or WalIOException { Errno: 27 }, $"{exception}");
         Assert.Equal(4096, file.Length);
     }
 
@@ -134,12 +151,14 @@ public sealed class NativeFileSystemTests : IDisposable
         DurableDirectory.Create(_files, _directory);
 
         // Says "held" when it has the lock, and keeps it until its input ends.
-        using var holder = Process.Start(new ProcessStartInfo("/usr/bin/flock", [Path.Combine(_directory, "LOCK"), "-c", "echo held; read line"])
-        {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        })!;
+        using var holder = Process.Start(
+            new ProcessStartInfo("/usr/bin/flock", [Path.Combine(_directory, "LOCK"), "-c", "echo held; read line"])
+            {
+                UseShellExecute = false,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
         Assert.Equal("held", holder.StandardOutput.ReadLine());
         Assert.Throws<DirectoryLockedException>(() => DirectoryLock.Acquire(_files, _directory));
 
@@ -149,8 +168,8 @@ public sealed class NativeFileSystemTests : IDisposable
     }
 
     /// <summary>
-    /// EIO injected into the system calls by strace: the case in which .NET's own flush returns normally. The injected run is
-    /// this test program again, with <see cref="Injected_run"/> alone.
+    /// EIO injected into the system calls by strace: the case in which .NET's own flush returns normally. The injected
+    /// run is this test program again, with <see cref="Injected_run"/> alone.
     /// </summary>
     [Theory]
     [InlineData("fdatasync")]
@@ -158,11 +177,22 @@ public sealed class NativeFileSystemTests : IDisposable
     public async Task An_error_injected_into_a_system_call_breaks_the_log(string call)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/usr/bin/strace"), "needs strace");
-        var start = new ProcessStartInfo("/usr/bin/strace",
-        [
-            "-f", "-qq", "-o", "/dev/null", "-P", Path.Combine(_directory, "wal-00000000000000000001.log"), "-e", $"inject={call}:error=EIO:when=2+",
-            Path.Combine(AppContext.BaseDirectory, typeof(NativeFileSystemTests).Assembly.GetName().Name!), "-method", $"*.{nameof(NativeFileSystemTests)}.{nameof(Injected_run)}",
-        ])
+        var start = new ProcessStartInfo(
+            "/usr/bin/strace",
+            [
+                "-f",
+                "-qq",
+                "-o",
+                "/dev/null",
+                "-P",
+                Path.Combine(_directory, "wal-00000000000000000001.log"),
+                "-e",
+                $"inject={call}:error=EIO:when=2+",
+                Path.Combine(AppContext.BaseDirectory, typeof(NativeFileSystemTests).Assembly.GetName().Name!),
+                "-method",
+                $"*.{nameof(NativeFileSystemTests)}.{nameof(Injected_run)}",
+            ]
+        )
         {
             UseShellExecute = false,
             RedirectStandardOutput = true,
@@ -194,5 +224,6 @@ public sealed class NativeFileSystemTests : IDisposable
         File.WriteAllText(Path.Combine(directory!, "seen"), "");
     }
 
-    private WriteAheadLog Open(string directory) => WriteAheadLog.Open(TestLog.Small, _files, directory, TestLog.Range, TestLog.Incarnation);
+    private WriteAheadLog Open(string directory) =>
+        WriteAheadLog.Open(TestLog.Small, _files, directory, TestLog.Range, TestLog.Incarnation);
 }

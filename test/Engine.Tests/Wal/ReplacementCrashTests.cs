@@ -7,8 +7,8 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Wal;
 
 /// <summary>
-/// The machine stops anywhere while a snapshot is installed or a damaged log discarded, and again while it recovers from that: the old state or the new one
-/// is found, either whole.
+/// The machine stops anywhere while a snapshot is installed or a damaged log discarded, and again while it recovers
+/// from that: the old state or the new one is found, either whole.
 /// </summary>
 public sealed class ReplacementCrashTests
 {
@@ -41,7 +41,17 @@ public sealed class ReplacementCrashTests
             var disk = Prepared(replacement);
             disk.CrashAtByte = at;
             CrashesIn(disk, replacement);
-            Check(disk.AfterPowerLoss((at % 3) switch { 0 => CrashOutcome.KeepUnsynced, 1 => CrashOutcome.LoseUnsynced, _ => CrashOutcome.Random(at) }), replacement);
+            Check(
+                disk.AfterPowerLoss(
+                    (at % 3) switch
+                    {
+                        0 => CrashOutcome.KeepUnsynced,
+                        1 => CrashOutcome.LoseUnsynced,
+                        _ => CrashOutcome.Random(at),
+                    }
+                ),
+                replacement
+            );
         }
     }
 
@@ -59,14 +69,17 @@ public sealed class ReplacementCrashTests
                 StopBefore(crashed, operation);
                 CrashesIn(crashed, replacement);
                 FaultyFileSystem Restarted() => crashed.AfterPowerLoss(Outcome(seed));
-                if (Check(Restarted(), replacement)) news++;
-                else olds++;
+                if (Check(Restarted(), replacement))
+                    news++;
+                else
+                    olds++;
 
                 for (var stop = 0; ; stop++)
                 {
                     var disk = Restarted();
                     StopBefore(disk, stop);
-                    if (Record.Exception(() => TestLog.Open(disk)) is not SimulatedCrashException) break;
+                    if (Record.Exception(() => TestLog.Open(disk)) is not SimulatedCrashException)
+                        break;
                     Check(disk.AfterPowerLoss(Outcome(seed * 100 + stop)), replacement);
                 }
             }
@@ -75,10 +88,15 @@ public sealed class ReplacementCrashTests
         Assert.True(olds > 20 && news > 20, $"{olds} times the old state, {news} times the new one");
     }
 
-    /// <summary>What the second process reads may be in the cache only; whatever it did about it, a power loss must not make a mixture of it.</summary>
+    /// <summary>
+    /// What the second process reads may be in the cache only; whatever it did about it, a power loss must not make a
+    /// mixture of it.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Replacements))]
-    public void A_kill_before_every_operation_and_a_power_loss_before_every_operation_of_the_recovery(Replacement replacement)
+    public void A_kill_before_every_operation_and_a_power_loss_before_every_operation_of_the_recovery(
+        Replacement replacement
+    )
     {
         var operations = Replaced(replacement).Operations;
         for (var operation = 0; operation < operations; operation++)
@@ -97,7 +115,8 @@ public sealed class ReplacementCrashTests
                     Check(disk.AfterPowerLoss(Outcome(seed * 100 + stop)), replacement);
                 }
 
-                if (finished) break;
+                if (finished)
+                    break;
             }
         }
     }
@@ -119,23 +138,33 @@ public sealed class ReplacementCrashTests
         }
     }
 
-    private static CrashOutcome Outcome(int seed) => seed switch { -2 => CrashOutcome.LoseUnsynced, -1 => CrashOutcome.KeepUnsynced, _ => CrashOutcome.Random(seed) };
+    private static CrashOutcome Outcome(int seed) =>
+        seed switch
+        {
+            -2 => CrashOutcome.LoseUnsynced,
+            -1 => CrashOutcome.KeepUnsynced,
+            _ => CrashOutcome.Random(seed),
+        };
 
-    private static void StopBefore(FaultyFileSystem disk, int operation) => disk.Faults = o => o.Index == operation ? DiskFault.Crash : DiskFault.None;
+    private static void StopBefore(FaultyFileSystem disk, int operation) =>
+        disk.Faults = o => o.Index == operation ? DiskFault.Crash : DiskFault.None;
 
-    private static ulong LsnOf(Replacement replacement) => replacement switch
-    {
-        Replacement.BelowTheCheckpoint => 30,
-        Replacement.BelowTheLastRecord => 70,
-        Replacement.BeforeAnOldSegment => ulong.Parse(Path.GetFileName(TestLog.Segments(Sound)[^1]).AsSpan(4, 20)) - 1,
-        Replacement.BeyondTheLog => 300,
-        _ => 0,
-    };
+    private static ulong LsnOf(Replacement replacement) =>
+        replacement switch
+        {
+            Replacement.BelowTheCheckpoint => 30,
+            Replacement.BelowTheLastRecord => 70,
+            Replacement.BeforeAnOldSegment => ulong.Parse(Path.GetFileName(TestLog.Segments(Sound)[^1]).AsSpan(4, 20))
+                - 1,
+            Replacement.BeyondTheLog => 300,
+            _ => 0,
+        };
 
     private static FaultyFileSystem Prepared(Replacement replacement)
     {
         var disk = Sound.AfterPowerLoss(CrashOutcome.LoseUnsynced);
-        if (replacement == Replacement.Discard) disk.FlipBit(TestLog.Segments(disk)[0], 200, 1);
+        if (replacement == Replacement.Discard)
+            disk.FlipBit(TestLog.Segments(disk)[0], 200, 1);
         return disk;
     }
 
@@ -151,7 +180,8 @@ public sealed class ReplacementCrashTests
         var disk = new FaultyFileSystem();
         using (var log = TestLog.Open(disk))
         {
-            for (var i = 0; i < OldRecords; i += 4) log.Append(4);
+            for (var i = 0; i < OldRecords; i += 4)
+                log.Append(4);
             log.WriteCheckpoint(20, "one block", "state at 20");
             log.WriteCheckpoint(40, "one block", "state at 40");
             log.TruncatePrefix(new Lsn(41));
@@ -176,7 +206,11 @@ public sealed class ReplacementCrashTests
     }
 
     private static void CrashesIn(FaultyFileSystem disk, Replacement replacement) =>
-        Assert.True(Record.Exception(() => Replace(disk, replacement)) is SimulatedCrashException or WalBrokenException { InnerException: SimulatedCrashException });
+        Assert.True(
+            Record.Exception(() => Replace(disk, replacement))
+                is SimulatedCrashException
+                    or WalBrokenException { InnerException: SimulatedCrashException }
+        );
 
     /// <returns>Whether it is the new state.</returns>
     private static bool Check(FaultyFileSystem disk, Replacement replacement)
@@ -189,13 +223,17 @@ public sealed class ReplacementCrashTests
             return false;
         }
 
-        if (replacement != Replacement.Discard) Assert.Equal(0, WalInspector.Verify(disk, TestLog.Directory, TextWriter.Null));
+        if (replacement != Replacement.Discard)
+            Assert.Equal(0, WalInspector.Verify(disk, TestLog.Directory, TextWriter.Null));
         using (var log = TestLog.Open(disk))
         {
             if (replacement != Replacement.Discard && log.LastEpoch.Value == 1)
             {
                 Assert.Equal(((ulong)OldRecords, 40ul), (log.LastLsn.Value, log.CheckpointLsn.Value));
-                Assert.Equal(TestLog.Entries(log.FirstLsn.Value, OldRecords + 1 - (int)log.FirstLsn.Value, 1), log.ReadAll());
+                Assert.Equal(
+                    TestLog.Entries(log.FirstLsn.Value, OldRecords + 1 - (int)log.FirstLsn.Value, 1),
+                    log.ReadAll()
+                );
                 CheckState(log, 40);
                 CheckFiles(disk);
                 return false;
@@ -210,7 +248,10 @@ public sealed class ReplacementCrashTests
     {
         using (var log = TestLog.Open(disk))
         {
-            Assert.Equal((lsn, lsn + 1, lsn, epoch), (log.LastLsn.Value, log.FirstLsn.Value, log.CheckpointLsn.Value, log.LastEpoch.Value));
+            Assert.Equal(
+                (lsn, lsn + 1, lsn, epoch),
+                (log.LastLsn.Value, log.FirstLsn.Value, log.CheckpointLsn.Value, log.LastEpoch.Value)
+            );
             Assert.Equal(lsn == 0 ? 0ul : 55, log.LastTimestamp.Value);
             Assert.Empty(log.ReadAll());
             CheckState(log, lsn);
@@ -221,7 +262,10 @@ public sealed class ReplacementCrashTests
         using var again = TestLog.Open(disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
         Assert.Equal(TestLog.Entries(lsn + 1, 3, 5), again.ReadAll());
         CheckState(again, lsn);
-        Assert.Equal(Promise.PromisedEpoch, HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation).Read()!.PromisedEpoch);
+        Assert.Equal(
+            Promise.PromisedEpoch,
+            HardStateFile.Open(disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation).Read()!.PromisedEpoch
+        );
         Assert.Equal(0, WalInspector.Verify(disk, TestLog.Directory, TextWriter.Null));
     }
 
@@ -229,10 +273,19 @@ public sealed class ReplacementCrashTests
     {
         using var reader = log.OpenNewestCheckpoint();
         Assert.Equal(lsn, reader?.Lsn.Value ?? 0);
-        if (reader is not null) Assert.Equal(["one block", $"state at {lsn}"], reader.ReadBlocks().Select(b => Encoding.UTF8.GetString(b.Span)));
+        if (reader is not null)
+            Assert.Equal(
+                ["one block", $"state at {lsn}"],
+                reader.ReadBlocks().Select(b => Encoding.UTF8.GetString(b.Span))
+            );
     }
 
     private static void CheckFiles(FaultyFileSystem disk) =>
-        Assert.DoesNotContain(disk.ListFiles(TestLog.Directory), f => !f.StartsWith("wal-", StringComparison.Ordinal) && !f.StartsWith("aside-", StringComparison.Ordinal)
-            && !f.StartsWith("checkpoint-", StringComparison.Ordinal) && !f.StartsWith("hard-state-", StringComparison.Ordinal) || f.EndsWith(".tmp", StringComparison.Ordinal));
+        Assert.DoesNotContain(disk.ListFiles(TestLog.Directory), f =>
+            !f.StartsWith("wal-", StringComparison.Ordinal)
+                && !f.StartsWith("aside-", StringComparison.Ordinal)
+                && !f.StartsWith("checkpoint-", StringComparison.Ordinal)
+                && !f.StartsWith("hard-state-", StringComparison.Ordinal)
+            || f.EndsWith(".tmp", StringComparison.Ordinal)
+        );
 }

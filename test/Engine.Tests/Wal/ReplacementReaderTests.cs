@@ -8,8 +8,8 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Wal;
 
 /// <summary>
-/// Whoever reads while the log is replaced or cut gets what was true, or is told; at every file operation of the change, and with readers that began before and go on
-/// after it. Never corruption, never a mixture.
+/// Whoever reads while the log is replaced or cut gets what was true, or is told; at every file operation of the
+/// change, and with readers that began before and go on after it. Never corruption, never a mixture.
 /// </summary>
 public sealed class ReplacementReaderTests
 {
@@ -21,7 +21,8 @@ public sealed class ReplacementReaderTests
     [InlineData(30)]
     [InlineData(70)]
     [InlineData(300)]
-    public void An_installation(ulong lsn) => During(log => log.InstallSnapshot(lsn, epoch: 4, timestamp: 55, $"state at {lsn}"), [], lsn);
+    public void An_installation(ulong lsn) =>
+        During(log => log.InstallSnapshot(lsn, epoch: 4, timestamp: 55, $"state at {lsn}"), [], lsn);
 
     /// <summary>The new segment has the name, and so the salt, of an old one.</summary>
     [Fact]
@@ -33,7 +34,8 @@ public sealed class ReplacementReaderTests
         }
 
         var first = ulong.Parse(Path.GetFileName(TestLog.Segments(_disk)[^1]).AsSpan(4, 20));
-        foreach (var file in _disk.ListFiles(TestLog.Directory)) _disk.Delete(TestLog.Directory + "/" + file);
+        foreach (var file in _disk.ListFiles(TestLog.Directory))
+            _disk.Delete(TestLog.Directory + "/" + file);
         During(
             log =>
             {
@@ -41,18 +43,21 @@ public sealed class ReplacementReaderTests
                 log.Append(10, epoch: 4);
             },
             TestLog.Entries(first, 10, 4),
-            first - 1);
+            first - 1
+        );
     }
 
     [Fact]
-    public void A_suffix_truncation() => During(
-        log =>
-        {
-            log.TruncateSuffix(new Lsn(50));
-            log.Append(10, epoch: 4);
-        },
-        [.. Old[..49], .. TestLog.Entries(50, 10, 4)],
-        40);
+    public void A_suffix_truncation() =>
+        During(
+            log =>
+            {
+                log.TruncateSuffix(new Lsn(50));
+                log.Append(10, epoch: 4);
+            },
+            [.. Old[..49], .. TestLog.Entries(50, 10, 4)],
+            40
+        );
 
     [Fact]
     public void A_checkpoint_of_a_state_that_is_gone_is_abandoned()
@@ -66,7 +71,10 @@ public sealed class ReplacementReaderTests
             Assert.Throws<LogReplacedException>(writer.Commit);
         }
 
-        Assert.Equal(["checkpoint-00000000000000000050.ckpt", "wal-00000000000000000051.log"], _disk.ListFiles(TestLog.Directory));
+        Assert.Equal(
+            ["checkpoint-00000000000000000050.ckpt", "wal-00000000000000000051.log"],
+            _disk.ListFiles(TestLog.Directory)
+        );
         Assert.Equal((50ul, WalStatus.Healthy), (log.CheckpointLsn.Value, log.Status));
         log.Append(4, epoch: 4);
         log.WriteCheckpoint(52, "of the new state");
@@ -97,14 +105,16 @@ public sealed class ReplacementReaderTests
     private void During(Action<WriteAheadLog> change, List<Entry> after, ulong checkpointAfter)
     {
         using var log = Filled();
-        List<List<Entry>> states = [Old, [.. after.Where(e => e.Epoch == 1)], after]; // before, changed, and appended to
+        // Before, changed, and appended to.
+        List<List<Entry>> states = [Old, [.. after.Where(e => e.Epoch == 1)], after];
         var (refused, served) = (0, 0);
         List<IEnumerator<WalRecord>> begun = [];
         List<CheckpointReader> open = [log.OpenNewestCheckpoint()!];
         var reading = false;
         _disk.Faults = _ =>
         {
-            if (reading) return DiskFault.None;
+            if (reading)
+                return DiskFault.None;
             reading = true;
             ReadAllWays();
             reading = false;
@@ -114,11 +124,16 @@ public sealed class ReplacementReaderTests
         _disk.Faults = _ => DiskFault.None;
         ReadAllWays();
         Assert.All(begun, replay => Try(() =>
-        {
-            var rest = Rest(replay);
-            Assert.True(IsPartOf(rest, Old) || IsPartOf(rest, after));
-        }));
-        Assert.All(open, reader => Assert.Equal(reader.Lsn.Value == 40 ? "state at 40" : $"state at {checkpointAfter}", Encoding.UTF8.GetString(reader.ReadBlock(0))));
+            {
+                var rest = Rest(replay);
+                Assert.True(IsPartOf(rest, Old) || IsPartOf(rest, after));
+            }));
+        Assert.All(open, reader =>
+            Assert.Equal(
+                reader.Lsn.Value == 40 ? "state at 40" : $"state at {checkpointAfter}",
+                Encoding.UTF8.GetString(reader.ReadBlock(0))
+            )
+        );
         open.ForEach(reader => reader.Dispose());
         Assert.True(refused > 3 && served > 3, $"{refused} refused, {served} served");
         Assert.Equal(after, log.ReadAll());
@@ -132,21 +147,29 @@ public sealed class ReplacementReaderTests
                     var destination = new ArrayBufferWriter<byte>();
                     log.ReadEncoded(new Lsn(from), int.MaxValue, destination, out _);
                     var read = Decoded(destination.WrittenMemory);
-                    Assert.True(states.Any(state => IsSuffixFrom(read, state, from)), $"{read.Count} records from {from}");
+                    Assert.True(
+                        states.Any(state => IsSuffixFrom(read, state, from)),
+                        $"{read.Count} records from {from}"
+                    );
                 });
                 Try(() =>
                 {
                     var read = log.ReplayFrom(new Lsn(from)).Select(Entry.Of).ToList();
-                    Assert.True(states.Any(state => IsSuffixFrom(read, state, from)), $"{read.Count} records from {from}");
+                    Assert.True(
+                        states.Any(state => IsSuffixFrom(read, state, from)),
+                        $"{read.Count} records from {from}"
+                    );
                 });
                 Try(() =>
                 {
-                    if (log.TryGetEpoch(new Lsn(from), out var epoch)) Assert.Contains(epoch.Value, new ulong[] { 1, 4 });
+                    if (log.TryGetEpoch(new Lsn(from), out var epoch))
+                        Assert.Contains(epoch.Value, new ulong[] { 1, 4 });
                 });
                 Try(() =>
                 {
                     var replay = log.ReplayFrom(new Lsn(from)).GetEnumerator();
-                    if (replay.MoveNext()) begun.Add(replay);
+                    if (replay.MoveNext())
+                        begun.Add(replay);
                 });
             }
 
@@ -170,13 +193,16 @@ public sealed class ReplacementReaderTests
     private static List<Entry> Rest(IEnumerator<WalRecord> replay)
     {
         List<Entry> rest = [Entry.Of(replay.Current)];
-        while (replay.MoveNext()) rest.Add(Entry.Of(replay.Current));
+        while (replay.MoveNext())
+            rest.Add(Entry.Of(replay.Current));
         return rest;
     }
 
-    private static bool IsPartOf(List<Entry> part, List<Entry> all) => all.SkipWhile(e => e != part[0]).Take(part.Count).SequenceEqual(part);
+    private static bool IsPartOf(List<Entry> part, List<Entry> all) =>
+        all.SkipWhile(e => e != part[0]).Take(part.Count).SequenceEqual(part);
 
-    private static bool IsSuffixFrom(List<Entry> read, List<Entry> all, ulong from) => read.SequenceEqual(all.Where(e => e.Lsn >= from));
+    private static bool IsSuffixFrom(List<Entry> read, List<Entry> all, ulong from) =>
+        read.SequenceEqual(all.Where(e => e.Lsn >= from));
 
     private static List<Entry> Decoded(ReadOnlyMemory<byte> bytes)
     {
@@ -194,7 +220,8 @@ public sealed class ReplacementReaderTests
     private WriteAheadLog Filled()
     {
         var log = TestLog.Open(_disk);
-        for (var i = 0; i < 80; i += 4) log.Append(4);
+        for (var i = 0; i < 80; i += 4)
+            log.Append(4);
         log.WriteCheckpoint(20, "state at 20");
         log.WriteCheckpoint(40, "state at 40");
         return log;

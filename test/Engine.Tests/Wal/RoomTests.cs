@@ -18,7 +18,8 @@ public sealed class RoomTests
             {
                 var disk = new FaultyFileSystem();
                 using var log = TestLog.Open(disk);
-                if (appended > 0) log.Append(appended);
+                if (appended > 0)
+                    log.Append(appended);
                 using var batch = TestLog.Batch(TestLog.Entries((ulong)appended + 1, count, 1));
                 log.EnsureRoom(batch.Bytes.Length);
                 disk.CapacityBytes = disk.UsedBytes; // not one byte more

@@ -40,7 +40,8 @@ public sealed class SnapshotInstallTests
     [Fact]
     public void An_empty_log_after_an_installation_opens_as_it_was_left()
     {
-        using (var log = Filled(60)) log.InstallSnapshot(40, epoch: 9, timestamp: 777, "one", new string('2', 300_000));
+        using (var log = Filled(60))
+            log.InstallSnapshot(40, epoch: 9, timestamp: 777, "one", new string('2', 300_000));
         using var again = TestLog.Open(_disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
         CheckInstalled(again, 40);
     }
@@ -54,7 +55,9 @@ public sealed class SnapshotInstallTests
         {
             install.WriteBlock(new byte[600_000]);
             Assert.Equal(1, install.BlockCount);
-            Assert.Throws<InvalidOperationException>(() => log.BeginInstall(new Lsn(101), new Epoch(9), default, default));
+            Assert.Throws<InvalidOperationException>(() =>
+                log.BeginInstall(new Lsn(101), new Epoch(9), default, default)
+            );
             Assert.Throws<ArgumentException>(() => install.WriteBlock([]));
             log.Append(2, epoch: 3); // the log goes on meanwhile
         }
@@ -134,7 +137,10 @@ public sealed class SnapshotInstallTests
     {
         using (var log = Filled(60))
         {
-            _disk.Faults = o => o is { Kind: DiskOperationKind.Delete } && o.Path.EndsWith(".log", StringComparison.Ordinal) ? DiskFault.Crash : DiskFault.None;
+            _disk.Faults = o =>
+                o is { Kind: DiskOperationKind.Delete } && o.Path.EndsWith(".log", StringComparison.Ordinal)
+                    ? DiskFault.Crash
+                    : DiskFault.None;
             Assert.Throws<WalBrokenException>(() => log.InstallSnapshot(50, epoch: 9, timestamp: 777, "one"));
         }
 
@@ -145,7 +151,11 @@ public sealed class SnapshotInstallTests
                 var disk = _disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
                 var files = disk.ListFiles(TestLog.Directory);
                 disk.FlipBit(TestLog.Directory + "/" + name, offset, offset % 8);
-                Assert.EndsWith(name, Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).File, StringComparison.Ordinal);
+                Assert.EndsWith(
+                    name,
+                    Assert.Throws<WalCorruptionException>(() => TestLog.Open(disk)).File,
+                    StringComparison.Ordinal
+                );
                 Assert.Equal(files, disk.ListFiles(TestLog.Directory));
                 Assert.Equal(1, WalInspector.Verify(disk, TestLog.Directory, TextWriter.Null));
             }
@@ -163,7 +173,16 @@ public sealed class SnapshotInstallTests
         Assert.False(log.TryGetEpoch(new Lsn(lsn - 1), out _));
         Assert.Empty(log.ReadAll());
         using var reader = log.OpenNewestCheckpoint()!;
-        Assert.Equal((lsn, 9ul, 777ul, $"meta {lsn}", 2L), (reader.Lsn.Value, reader.Epoch.Value, reader.Timestamp.Value, Encoding.UTF8.GetString(reader.Meta.Span), reader.BlockCount));
+        Assert.Equal(
+            (lsn, 9ul, 777ul, $"meta {lsn}", 2L),
+            (
+                reader.Lsn.Value,
+                reader.Epoch.Value,
+                reader.Timestamp.Value,
+                Encoding.UTF8.GetString(reader.Meta.Span),
+                reader.BlockCount
+            )
+        );
         Assert.Equal(new string('2', 300_000), Encoding.UTF8.GetString(reader.ReadBlock(1)));
         Assert.Equal("one", Encoding.UTF8.GetString(reader.ReadBlock(0)));
         Assert.Throws<ArgumentOutOfRangeException>(() => reader.ReadBlock(2));
@@ -175,7 +194,8 @@ public sealed class SnapshotInstallTests
         for (var i = 0; i < records; i += 10)
         {
             log.Append(10, epoch: 1 + (ulong)i / 20);
-            if (i % 20 == 10) log.WriteCheckpoint((ulong)i, "old");
+            if (i % 20 == 10)
+                log.WriteCheckpoint((ulong)i, "old");
         }
 
         return log;

@@ -18,8 +18,12 @@ public sealed class WalInspectorTests
         var (problems, text) = Verify(Node);
 
         Assert.Equal(0, problems);
-        Assert.Contains("ok /data/node1/ranges/7 range 7 incarnation 0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0 segments 3 records 80 lsn 1..80 epoch 2 checkpoint "
-            + "50 closed cleanly", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "ok /data/node1/ranges/7 range 7 incarnation 0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0 segments "
+                + "3 records 80 lsn 1..80 epoch 2 checkpoint 50 closed cleanly",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.Contains("ok /data/node1/ranges/12 ", text, StringComparison.Ordinal);
     }
 
@@ -41,12 +45,21 @@ public sealed class WalInspectorTests
         for (var lsn = 1ul; lsn <= 80; lsn++)
         {
             var entry = TestLog.EntryAt(lsn, lsn <= 40 ? 1ul : 2);
-            Assert.Contains($"record lsn {lsn} epoch {entry.Epoch} type {entry.Type} flags {entry.Flags} timestamp {entry.Timestamp:x16} payload "
-                + $"{entry.Payload.Length / 2} B", text, StringComparison.Ordinal);
-            if (entry.Payload.Length > 8) Assert.DoesNotContain(entry.Payload[..8], text, StringComparison.Ordinal);
+            Assert.Contains(
+                $"record lsn {lsn} epoch {entry.Epoch} type {entry.Type} flags {entry.Flags} timestamp "
+                    + $"{entry.Timestamp:x16} payload {entry.Payload.Length / 2} B",
+                text,
+                StringComparison.Ordinal
+            );
+            if (entry.Payload.Length > 8)
+                Assert.DoesNotContain(entry.Payload[..8], text, StringComparison.Ordinal);
         }
 
-        Assert.Contains("checkpoint checkpoint-00000000000000000050.ckpt: lsn 50 epoch 2 meta 7 B, 2 blocks of 8 B", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "checkpoint checkpoint-00000000000000000050.ckpt: lsn 50 epoch 2 meta 7 B, 2 blocks of 8 B",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.Contains("hard-state-a: sequence 1 promised epoch 6 to 'node3'", text, StringComparison.Ordinal);
     }
 
@@ -101,11 +114,14 @@ public sealed class WalInspectorTests
     {
         using (var log = TestLog.Open(_disk))
         {
-            for (var i = 0; i < 10; i++) log.Append(8, epoch: i < 5 ? 1ul : 2);
+            for (var i = 0; i < 10; i++)
+                log.Append(8, epoch: i < 5 ? 1ul : 2);
             log.WriteCheckpoint(50, "four", "more");
         }
 
-        HardStateFile.Open(_disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation).Write(new(new Epoch(6), "node3", Guid.Empty, 0, default));
+        HardStateFile
+            .Open(_disk, TestLog.Directory, TestLog.Range, TestLog.Incarnation)
+            .Write(new(new Epoch(6), "node3", Guid.Empty, 0, default));
         WriteAheadLog.Open(TestLog.Small, _disk, Node + "/ranges/12", new(12), TestLog.Incarnation).Dispose();
     }
 

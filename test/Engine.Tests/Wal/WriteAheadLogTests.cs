@@ -26,7 +26,8 @@ public sealed class WriteAheadLogTests
         List<Entry> expected = [];
         using (var log = TestLog.Open(_disk))
         {
-            for (var i = 1; i <= 100; i++) expected.AddRange(log.Append(1 + (i % 7), (ulong)(1 + (i / 40))));
+            for (var i = 1; i <= 100; i++)
+                expected.AddRange(log.Append(1 + (i % 7), (ulong)(1 + (i / 40))));
             Assert.Equal(expected, log.ReadAll());
         }
 
@@ -58,7 +59,8 @@ public sealed class WriteAheadLogTests
     public void A_replay_begins_anywhere_and_refuses_what_is_truncated()
     {
         using var log = TestLog.Open(_disk);
-        for (var i = 0; i < 60; i++) log.Append(4);
+        for (var i = 0; i < 60; i++)
+            log.Append(4);
         for (var from = 1ul; from <= 241; from += 13)
             Assert.Equal(TestLog.Entries(from, (int)(241 - from), 1), log.ReplayFrom(new Lsn(from)).Select(Entry.Of));
 
@@ -92,18 +94,25 @@ public sealed class WriteAheadLogTests
     public void A_replay_that_meets_a_truncation_says_so()
     {
         using var log = TestLog.Open(_disk);
-        for (var i = 0; i < 60; i++) log.Append(4);
+        for (var i = 0; i < 60; i++)
+            log.Append(4);
         using var replay = log.ReplayFrom(new Lsn(1)).GetEnumerator();
         Assert.True(replay.MoveNext());
         log.WriteCheckpoint(200);
         log.WriteCheckpoint(220);
         log.TruncatePrefix(new Lsn(200));
-        Assert.Throws<LogTruncatedException>(() => { while (replay.MoveNext()) { } });
+        Assert.Throws<LogTruncatedException>(() =>
+        {
+            while (replay.MoveNext()) { }
+        });
 
         using var other = log.ReplayFrom(new Lsn(221)).GetEnumerator();
         Assert.True(other.MoveNext());
         log.TruncateSuffix(new Lsn(230));
-        Assert.Throws<LogReplacedException>(() => { while (other.MoveNext()) { } });
+        Assert.Throws<LogReplacedException>(() =>
+        {
+            while (other.MoveNext()) { }
+        });
     }
 
     [Fact]
@@ -123,7 +132,8 @@ public sealed class WriteAheadLogTests
     public void Segments_double_up_to_their_largest_size()
     {
         using var log = TestLog.Open(_disk);
-        for (var i = 0; i < 80; i++) log.Append(4);
+        for (var i = 0; i < 80; i++)
+            log.Append(4);
 
         Assert.Equal([4096, 8192, 8192], TestLog.Segments(_disk).Take(3).Select(s => _disk.ReadAll(s).Length));
     }
@@ -157,7 +167,8 @@ public sealed class WriteAheadLogTests
         {
             var disk = new FaultyFileSystem();
             var log = TestLog.Open(disk);
-            for (var i = 0; i < 30; i++) log.Append(4);
+            for (var i = 0; i < 30; i++)
+                log.Append(4);
 
             log.TruncateSuffix(new Lsn(from));
             Assert.Equal(from - 1, log.LastLsn.Value);
@@ -187,7 +198,8 @@ public sealed class WriteAheadLogTests
     public void Epochs_of_records_are_known_also_just_before_the_log()
     {
         using var log = TestLog.Open(_disk);
-        for (var i = 0; i < 60; i++) log.Append(4, (ulong)(1 + (i / 10)));
+        for (var i = 0; i < 60; i++)
+            log.Append(4, (ulong)(1 + (i / 10)));
         log.WriteCheckpoint(150);
         log.WriteCheckpoint(200);
         log.TruncatePrefix(new Lsn(150));
@@ -212,7 +224,9 @@ public sealed class WriteAheadLogTests
         Assert.Contains("incarnation", Refused(TestLog.Range, Guid.Empty).Reason, StringComparison.Ordinal);
 
         WalCorruptionException Refused(GrainDb.Interfaces.Ranges.RangeId range, Guid incarnation) =>
-            Assert.Throws<WalCorruptionException>(() => WriteAheadLog.Open(TestLog.Small, _disk, TestLog.Directory, range, incarnation));
+            Assert.Throws<WalCorruptionException>(() =>
+                WriteAheadLog.Open(TestLog.Small, _disk, TestLog.Directory, range, incarnation)
+            );
     }
 
     [Fact]
@@ -242,13 +256,15 @@ public sealed class WriteAheadLogTests
     {
         using var log = TestLog.Open(_disk);
         Assert.False(log.ShouldCheckpoint(0));
-        while (log.BytesSinceCheckpoint <= 4096 * log.CheckpointFactor) log.Append(5);
+        while (log.BytesSinceCheckpoint <= 4096 * log.CheckpointFactor)
+            log.Append(5);
         Assert.True(log.ShouldCheckpoint(1000));
 
         log.WriteCheckpoint(log.LastLsn.Value, new string('x', 20_000));
         Assert.Equal(0, log.BytesSinceCheckpoint);
         Assert.False(log.ShouldCheckpoint(0));
-        while (log.BytesSinceCheckpoint <= 8192 * log.CheckpointFactor) log.Append(5);
+        while (log.BytesSinceCheckpoint <= 8192 * log.CheckpointFactor)
+            log.Append(5);
         Assert.True(log.ShouldCheckpoint(4096)); // the state has shrunk since
         Assert.False(log.ShouldCheckpoint(1 << 20));
     }

@@ -3,7 +3,10 @@ namespace GrainDb.Faults.Checking;
 /// <summary>One version of a key, as the database tells its history after the end.</summary>
 internal sealed record KeyVersion(string Version, bool Deleted, string? Value);
 
-/// <summary>All versions of a key, in the order in which they were committed: position 0 is the absent key, the first version is at 1.</summary>
+/// <summary>
+/// All versions of a key, in the order in which they were committed: position 0 is the absent key, the first version is
+/// at 1.
+/// </summary>
 internal sealed class KeyVersions
 {
     private readonly Dictionary<string, int> _positions = [];
@@ -19,7 +22,10 @@ internal sealed class KeyVersions
         for (var i = 0; i < oldestFirst.Count; i++)
         {
             if (i > 0 && string.CompareOrdinal(oldestFirst[i - 1].Version, oldestFirst[i].Version) >= 0)
-                throw new ArgumentException($"{key}: versions {oldestFirst[i - 1].Version} and {oldestFirst[i].Version} do not ascend", nameof(oldestFirst));
+                throw new ArgumentException(
+                    $"{key}: versions {oldestFirst[i - 1].Version} and {oldestFirst[i].Version} do not ascend",
+                    nameof(oldestFirst)
+                );
             _positions.Add(oldestFirst[i].Version, i + 1);
             if (oldestFirst[i].Value is { } value && !_writers.TryAdd(value, i + 1))
                 Repeated.Add(value);
@@ -34,7 +40,10 @@ internal sealed class KeyVersions
     public List<string> Repeated { get; } = [];
 
     /// <summary>Where a version stands; null when the key has no such version.</summary>
-    public int? PositionOf(string? version) => version is null ? 0 : _positions.TryGetValue(version, out var position) ? position : null;
+    public int? PositionOf(string? version) =>
+        version is null ? 0
+        : _positions.TryGetValue(version, out var position) ? position
+        : null;
 
     /// <summary>Which version a value became; null when it became none.</summary>
     public int? PositionOfValue(string value) => _writers.TryGetValue(value, out var position) ? position : null;

@@ -3,21 +3,26 @@ using GrainDb.Faults.Recording;
 namespace GrainDb.Faults.Checking;
 
 /// <summary>
-/// Decides whether the operations on one key are linearizable in the order of its versions, and whether every outcome was true.
+/// Decides whether the operations on one key are linearizable in the order of its versions, and whether every outcome
+/// was true.
 /// <para>
-/// GrainDb promises more than some order: versions are that order. With the order of the writes known the question needs no search. Each
-/// operation has a place: a write that of its version, a read that of what it found. An order of all operations that keeps both places and
-/// real time exists exactly when no two operations contradict each other: none returned at a later place before another at an earlier one was
-/// invoked, and none found a version before the write of it was invoked.
+/// GrainDb promises more than some order: versions are that order. With the order of the writes known the question
+/// needs no search. Each operation has a place: a write that of its version, a read that of what it found. An order of
+/// all operations that keeps both places and real time exists exactly when no two operations contradict each other:
+/// none returned at a later place before another at an earlier one was invoked, and none found a version before the
+/// write of it was invoked.
 /// </para>
-/// A write of unknown outcome that is in the history happened at some time after its invocation; one that is not there has no effect.
+/// A write of unknown outcome that is in the history happened at some time after its invocation; one that is not there
+/// has no effect.
 /// </summary>
 internal static class VersionOrder
 {
     /// <returns>What is wrong, one line each; empty when nothing is.</returns>
     public static IReadOnlyList<string> Check(KeyVersions versions, IReadOnlyCollection<Operation> operations)
     {
-        var wrong = new List<string>(versions.Repeated.Select(value => $"{versions.Key}: applied more than once: {value}"));
+        var wrong = new List<string>(
+            versions.Repeated.Select(value => $"{versions.Key}: applied more than once: {value}")
+        );
         var placed = new List<Placed>();
         foreach (var operation in operations)
         {
@@ -33,14 +38,17 @@ internal static class VersionOrder
         return wrong;
     }
 
-    private static (Placed? Place, string? Error) PlaceOf(KeyVersions versions, Operation operation) => operation switch
-    {
-        { Kind: OperationKind.Read, Outcome: OperationOutcome.Applied } => PlaceOfRead(versions, operation),
-        { Kind: OperationKind.Read } => (null, null),
-        { Outcome: OperationOutcome.ConditionFailed } => PlaceOfRefused(versions, operation),
-        { Outcome: OperationOutcome.NotApplied } => versions.PositionOfValue(operation.Written!) is null ? (null, null) : (null, "said not to be applied, and it was"),
-        _ => PlaceOfWrite(versions, operation),
-    };
+    private static (Placed? Place, string? Error) PlaceOf(KeyVersions versions, Operation operation) =>
+        operation switch
+        {
+            { Kind: OperationKind.Read, Outcome: OperationOutcome.Applied } => PlaceOfRead(versions, operation),
+            { Kind: OperationKind.Read } => (null, null),
+            { Outcome: OperationOutcome.ConditionFailed } => PlaceOfRefused(versions, operation),
+            { Outcome: OperationOutcome.NotApplied } => versions.PositionOfValue(operation.Written!) is null
+                ? (null, null)
+                : (null, "said not to be applied, and it was"),
+            _ => PlaceOfWrite(versions, operation),
+        };
 
     private static (Placed? Place, string? Error) PlaceOfRead(KeyVersions versions, Operation read)
     {
@@ -57,7 +65,10 @@ internal static class VersionOrder
             return (null, "refused by its condition, and applied");
         if (versions.PositionOf(refused.Version) is not { } position)
             return (null, "refused because of a version that is not in the history");
-        if (refused.Kind == OperationKind.Put || (refused.Kind == OperationKind.Create ? position == 0 : refused.Condition == refused.Version))
+        if (
+            refused.Kind == OperationKind.Put
+            || (refused.Kind == OperationKind.Create ? position == 0 : refused.Condition == refused.Version)
+        )
             return (null, "refused although its condition held");
         return (new Placed(refused, position, IsWrite: false), null);
     }
@@ -68,7 +79,10 @@ internal static class VersionOrder
         if (versions.PositionOfValue(write.Written!) is not { } position)
             return (null, isCertain ? "acknowledged, and lost" : null);
         if (isCertain && write.Version is { } version && version != versions.At(position).Version)
-            return (null, $"acknowledged with another version than that of the history, {versions.At(position).Version}");
+            return (
+                null,
+                $"acknowledged with another version than that of the history, {versions.At(position).Version}"
+            );
         if (write.Kind == OperationKind.Create && position != 1)
             return (null, "created a key that was there");
         if (write.Kind == OperationKind.CompareAndSet && versions.PositionOf(write.Condition) != position - 1)
@@ -77,7 +91,8 @@ internal static class VersionOrder
     }
 
     /// <summary>
-    /// Walks the invocations in time beside the returns in time: everything that returned before an invocation bounds its place from below.
+    /// Walks the invocations in time beside the returns in time: everything that returned before an invocation bounds
+    /// its place from below.
     /// </summary>
     private static IEnumerable<string> AgainstTime(List<Placed> placed)
     {
@@ -93,16 +108,23 @@ internal static class VersionOrder
             }
 
             if (latest is not null && (one.IsWrite ? one.Position <= latest.Position : one.Position < latest.Position))
-                yield return $"not linearizable: {one.Operation} comes in time after, and in order before: {latest.Operation}";
+                yield return $"not linearizable: {one.Operation} comes in time after, and in order before: "
+                    + $"{latest.Operation}";
         }
     }
 
     /// <summary>Every version was written by somebody.</summary>
     private static IEnumerable<string> Unaccounted(KeyVersions versions, IReadOnlyCollection<Operation> operations)
     {
-        var written = operations.Where(operation => operation.IsWrite).Select(operation => operation.Written!).ToHashSet();
-        return versions.Versions.Where(version => version.Value is null || !written.Contains(version.Value))
-            .Select(version => $"{versions.Key}: version {version.Version} was written by nobody: {version.Value ?? "deleted"}");
+        var written = operations
+            .Where(operation => operation.IsWrite)
+            .Select(operation => operation.Written!)
+            .ToHashSet();
+        return versions
+            .Versions.Where(version => version.Value is null || !written.Contains(version.Value))
+            .Select(version =>
+                $"{versions.Key}: version {version.Version} was written by nobody: {version.Value ?? "deleted"}"
+            );
     }
 
     /// <param name="Operation">The operation.</param>

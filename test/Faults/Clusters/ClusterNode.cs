@@ -4,7 +4,9 @@ using System.Net;
 
 namespace GrainDb.Faults.Clusters;
 
-/// <summary>One node: its place on the network and on disk, which stay, and its process, which comes and goes.</summary>
+/// <summary>
+/// One node: its place on the network and on disk, which stay, and its process, which comes and goes.
+/// </summary>
 internal sealed class ClusterNode : IAsyncDisposable
 {
     private readonly INodeNetwork _network;
@@ -13,7 +15,13 @@ internal sealed class ClusterNode : IAsyncDisposable
     private readonly List<string> _earlierLogs = [];
     private GrainDbProcess? _process;
 
-    public ClusterNode(int number, INodeNetwork network, string workingDirectory, string clusterId, IReadOnlyList<string> membership)
+    public ClusterNode(
+        int number,
+        INodeNetwork network,
+        string workingDirectory,
+        string clusterId,
+        IReadOnlyList<string> membership
+    )
     {
         _network = network;
         _workingDirectory = workingDirectory;
@@ -22,14 +30,21 @@ internal sealed class ClusterNode : IAsyncDisposable
         DataRoot = Path.Combine(workingDirectory, $"data{number}");
         _arguments =
         [
-            "--node", Name,
-            "--http", Url,
-            "--silo-port", network.TakePort().ToString(CultureInfo.InvariantCulture),
-            "--gateway-port", network.TakePort().ToString(CultureInfo.InvariantCulture),
-            "--advertise", network.AddressOf(number),
-            "--data", DataRoot,
+            "--node",
+            Name,
+            "--http",
+            Url,
+            "--silo-port",
+            network.TakePort().ToString(CultureInfo.InvariantCulture),
+            "--gateway-port",
+            network.TakePort().ToString(CultureInfo.InvariantCulture),
+            "--advertise",
+            network.AddressOf(number),
+            "--data",
+            DataRoot,
             .. membership,
-            "--cluster-id", clusterId,
+            "--cluster-id",
+            clusterId,
             .. network.Options,
         ];
     }
@@ -43,7 +58,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public string Url { get; }
 
-    /// <summary>What <c>--data</c> names. A file system of its own can be mounted here while the node is down.</summary>
+    /// <summary>
+    /// What <c>--data</c> names. A file system of its own can be mounted here while the node is down.
+    /// </summary>
     public string DataRoot { get; }
 
     /// <summary>The node's data directory.</summary>
@@ -82,10 +99,15 @@ internal sealed class ClusterNode : IAsyncDisposable
         if (_process is not null)
             _earlierLogs.Add(_process.Errors);
         _process = GrainDbProcess.StartThrough(
-            [.. _network.LauncherOf(Number), Program], _workingDirectory, Environment, Region is null ? _arguments : [.. _arguments, "--region", Region]);
+            [.. _network.LauncherOf(Number), Program],
+            _workingDirectory,
+            Environment,
+            Region is null ? _arguments : [.. _arguments, "--region", Region]
+        );
     }
 
-    public Task ReadyAsync(CancellationToken cancellationToken) => Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);
+    public Task ReadyAsync(CancellationToken cancellationToken) =>
+        Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);
 
     /// <summary>SIGKILL; the process is gone when this returns.</summary>
     public async Task KillAsync(CancellationToken cancellationToken)

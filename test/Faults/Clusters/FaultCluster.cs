@@ -7,8 +7,8 @@ using GrainDb.Faults.Recording;
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>
-/// Nodes as processes of their own, with a keyspace whose ranges begin at <c>r0/</c>, <c>r1/</c> and so on, so that a key says which
-/// range it belongs to. Ends all processes and removes all files with it.
+/// Nodes as processes of their own, with a keyspace whose ranges begin at <c>r0/</c>, <c>r1/</c> and so on, so that a
+/// key says which range it belongs to. Ends all processes and removes all files with it.
 /// </summary>
 internal sealed class FaultCluster : IAsyncDisposable
 {
@@ -46,7 +46,12 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <param name="network">Belongs to the cluster from here on.</param>
     /// <param name="prepare">Done to a node before its first start.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    public static async Task<FaultCluster> StartAsync(int nodes, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken)
+    public static async Task<FaultCluster> StartAsync(
+        int nodes,
+        INodeNetwork network,
+        Action<ClusterNode>? prepare,
+        CancellationToken cancellationToken
+    )
     {
         var cluster = await StartEmptyAsync(nodes, network, prepare, cancellationToken);
         try
@@ -64,7 +69,12 @@ internal sealed class FaultCluster : IAsyncDisposable
     }
 
     /// <summary>Only starts the nodes.</summary>
-    public static async Task<FaultCluster> StartEmptyAsync(int nodes, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken)
+    public static async Task<FaultCluster> StartEmptyAsync(
+        int nodes,
+        INodeNetwork network,
+        Action<ClusterNode>? prepare,
+        CancellationToken cancellationToken
+    )
     {
         var cluster = new FaultCluster(nodes, network);
         try
@@ -76,7 +86,8 @@ internal sealed class FaultCluster : IAsyncDisposable
             {
                 node.Start();
                 if (node.Region is not null)
-                    await node.ReadyAsync(cancellationToken); // nine that start at once on a few cores would declare each other dead
+                    // Nine that start at once on a few cores would declare each other dead.
+                    await node.ReadyAsync(cancellationToken);
             }
 
             await cluster.ReadyAsync(cancellationToken);
@@ -111,17 +122,24 @@ internal sealed class FaultCluster : IAsyncDisposable
         using var answer = await Http.PostAsync(new Uri(through.Url + path), content: null, cancellationToken);
         return answer.StatusCode == HttpStatusCode.Accepted
             ? (await answer.Content.ReadFromJsonAsync<OperationSight>(JsonSerializerOptions.Web, cancellationToken))!.Id
-            : throw new InvalidOperationException($"{path}: {await answer.Content.ReadAsStringAsync(cancellationToken)}");
+            : throw new InvalidOperationException(
+                $"{path}: {await answer.Content.ReadAsStringAsync(cancellationToken)}"
+            );
     }
 
     /// <summary>Waits until the cluster shows such an operation.</summary>
     /// <returns>The operation; null when the time was up.</returns>
-    public async Task<OperationSight?> FindOperationAsync(Func<OperationSight, bool> which, CancellationToken cancellationToken)
+    public async Task<OperationSight?> FindOperationAsync(
+        Func<OperationSight, bool> which,
+        CancellationToken cancellationToken
+    )
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
         while (waited.Elapsed < Hanging.Limit)
         {
-            var operations = _nodes.FirstOrDefault(node => node.IsRunning) is { } through ? await AskAsync<OperationSightList>(through, "/v1/operations", cancellationToken) : null;
+            var operations = _nodes.FirstOrDefault(node => node.IsRunning) is { } through
+                ? await AskAsync<OperationSightList>(through, "/v1/operations", cancellationToken)
+                : null;
             if (operations?.Operations.FirstOrDefault(which) is { } found)
                 return found;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
@@ -134,16 +152,21 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     public static string RangePrefix(int range) => $"r{range}/";
 
-    public Task ReadyAsync(CancellationToken cancellationToken) => Task.WhenAll(Nodes.Select(node => node.ReadyAsync(cancellationToken)));
+    public Task ReadyAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(Nodes.Select(node => node.ReadyAsync(cancellationToken)));
 
     public IReadOnlyList<ClusterNode> Others(ClusterNode node) => [.. Nodes.Where(other => other != node)];
 
     /// <summary>The ranges of the keyspace as one node sees them; null when it does not answer.</summary>
-    public Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, CancellationToken cancellationToken) => LookAsync(through, Keyspace, cancellationToken);
+    public Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, CancellationToken cancellationToken) =>
+        LookAsync(through, Keyspace, cancellationToken);
 
     /// <summary>The same of another keyspace.</summary>
-    public async Task<IReadOnlyList<RangeSight>?> LookAsync(ClusterNode through, string keyspace, CancellationToken cancellationToken) =>
-        (await AskAsync<RangeSightList>(through, $"/v1/ranges?keyspace={keyspace}", cancellationToken))?.Ranges;
+    public async Task<IReadOnlyList<RangeSight>?> LookAsync(
+        ClusterNode through,
+        string keyspace,
+        CancellationToken cancellationToken
+    ) => (await AskAsync<RangeSightList>(through, $"/v1/ranges?keyspace={keyspace}", cancellationToken))?.Ranges;
 
     /// <summary>Waits until a node that runs shows every range of the keyspace with a leader.</summary>
     public async Task<IReadOnlyList<RangeSight>> LedRangesAsync(CancellationToken cancellationToken)
@@ -151,7 +174,10 @@ internal sealed class FaultCluster : IAsyncDisposable
         var waited = System.Diagnostics.Stopwatch.StartNew();
         while (waited.Elapsed < Hanging.Limit)
         {
-            if (await LookAsync(Nodes.First(node => node.IsRunning), cancellationToken) is { } ranges && ranges.All(range => range.Leader is not null))
+            if (
+                await LookAsync(Nodes.First(node => node.IsRunning), cancellationToken) is { } ranges
+                && ranges.All(range => range.Leader is not null)
+            )
                 return ranges;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
         }
@@ -162,13 +188,17 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// <summary>The node that leads most ranges.</summary>
     public async Task<ClusterNode> LeaderAsync(CancellationToken cancellationToken)
     {
-        var name = (await LedRangesAsync(cancellationToken)).CountBy(range => range.Leader!).MaxBy(pair => pair.Value).Key;
+        var name = (await LedRangesAsync(cancellationToken))
+            .CountBy(range => range.Leader!)
+            .MaxBy(pair => pair.Value)
+            .Key;
         return Nodes.Single(node => node.Name == name);
     }
 
     /// <summary>
-    /// Waits until every range has a leader and all its replicas take part and hold the whole log. All nodes are meant to run. Each range may show that at
-    /// another look: under load it is chance whether no record is on its way in any of them.
+    /// Waits until every range has a leader and all its replicas take part and hold the whole log. All nodes are meant
+    /// to run. Each range may show that at another look: under load it is chance whether no record is on its way in any
+    /// of them.
     /// </summary>
     /// <returns>Null, or what was still missing when the time was up.</returns>
     public async Task<string?> WholeAsync(CancellationToken cancellationToken)
@@ -180,7 +210,9 @@ internal sealed class FaultCluster : IAsyncDisposable
             RequireAllRunning();
             var ranges = await LookAsync(Nodes[0], cancellationToken);
             whole.UnionWith((ranges ?? []).Where(range => range.IsWhole(ReplicationFactor)).Select(range => range.Id));
-            var missing = ranges is null ? "no answer" : string.Join("; ", ranges.Where(range => !whole.Contains(range.Id)).Select(range => range.ToString()));
+            var missing = ranges is null
+                ? "no answer"
+                : string.Join("; ", ranges.Where(range => !whole.Contains(range.Id)).Select(range => range.ToString()));
             if (missing.Length == 0)
                 return null;
             if (waited.Elapsed > Hanging.Limit)
@@ -194,7 +226,10 @@ internal sealed class FaultCluster : IAsyncDisposable
     public async Task<bool> SeesHealthyAsync(CancellationToken cancellationToken)
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
-        while (await AskAsync<RangeSightList>(Nodes[0], "/v1/ranges?unhealthy=true", cancellationToken) is not { Ranges.Count: 0 })
+        while (
+            await AskAsync<RangeSightList>(Nodes[0], "/v1/ranges?unhealthy=true", cancellationToken)
+                is not { Ranges.Count: 0 }
+        )
         {
             if (waited.Elapsed > Hanging.Limit)
                 return false;
@@ -211,12 +246,15 @@ internal sealed class FaultCluster : IAsyncDisposable
         var waited = System.Diagnostics.Stopwatch.StartNew();
         do
         {
-            if (await LookAsync(Others(node)[0], cancellationToken) is { } ranges
-                && ranges.Any(range => range.Replicas.Any(replica => replica.Node == node.Name && replica.State == state)))
+            if (
+                await LookAsync(Others(node)[0], cancellationToken) is { } ranges
+                && ranges.Any(range =>
+                    range.Replicas.Any(replica => replica.Node == node.Name && replica.State == state)
+                )
+            )
                 return true;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
-        }
-        while (waited.Elapsed < Hanging.Limit);
+        } while (waited.Elapsed < Hanging.Limit);
         return false;
     }
 
@@ -224,9 +262,20 @@ internal sealed class FaultCluster : IAsyncDisposable
     public async Task<double> CounterAsync(ClusterNode node, string name, CancellationToken cancellationToken)
     {
         var metrics = await Http.GetStringAsync(new Uri($"{node.Url}/metrics"), cancellationToken);
-        return metrics.Split('\n')
-            .Where(line => line.StartsWith(name, StringComparison.Ordinal) && line.Length > name.Length && line[name.Length] is '{' or ' ')
-            .Sum(line => double.Parse(line[(line.IndexOf('}', StringComparison.Ordinal) + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[^1], CultureInfo.InvariantCulture));
+        return metrics
+            .Split('\n')
+            .Where(line =>
+                line.StartsWith(name, StringComparison.Ordinal)
+                && line.Length > name.Length
+                && line[name.Length] is '{' or ' '
+            )
+            .Sum(line =>
+                double.Parse(
+                    line[(line.IndexOf('}', StringComparison.Ordinal) + 1)..]
+                        .Split(' ', StringSplitOptions.RemoveEmptyEntries)[^1],
+                    CultureInfo.InvariantCulture
+                )
+            );
     }
 
     /// <summary>Waits until the others hold a node for dead.</summary>
@@ -236,11 +285,13 @@ internal sealed class FaultCluster : IAsyncDisposable
         var waited = System.Diagnostics.Stopwatch.StartNew();
         do
         {
-            if (await AskAsync<NodeSightList>(Others(node)[0], "/v1/nodes", cancellationToken) is { Nodes: var nodes } && nodes.Any(sight => sight.Name == node.Name && !sight.Live))
+            if (
+                await AskAsync<NodeSightList>(Others(node)[0], "/v1/nodes", cancellationToken) is { Nodes: var nodes }
+                && nodes.Any(sight => sight.Name == node.Name && !sight.Live)
+            )
                 return true;
             await Task.Delay(50, cancellationToken); // between two questions to other processes
-        }
-        while (waited.Elapsed < Hanging.Limit);
+        } while (waited.Elapsed < Hanging.Limit);
         return false;
     }
 
@@ -261,12 +312,19 @@ internal sealed class FaultCluster : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>A database from <c>init</c> begins on one node. Waits until all its ranges have their replicas, and no move is left.</summary>
+    /// <summary>
+    /// A database from <c>init</c> begins on one node. Waits until all its ranges have their replicas, and no move is
+    /// left.
+    /// </summary>
     private async Task GrownAsync(CancellationToken cancellationToken)
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
-        while ((await AskAsync<AllRangesSight>(Nodes[0], "/v1/ranges", cancellationToken))?.Have(ReplicationFactor) != true
-            || (await AskAsync<OperationSightList>(Nodes[0], "/v1/operations", cancellationToken))?.Operations.All(operation => operation.State != "running") != true)
+        while (
+            (await AskAsync<AllRangesSight>(Nodes[0], "/v1/ranges", cancellationToken))?.Have(ReplicationFactor) != true
+            || (await AskAsync<OperationSightList>(Nodes[0], "/v1/operations", cancellationToken))?.Operations.All(
+                operation => operation.State != "running"
+            ) != true
+        )
         {
             if (waited.Elapsed > Hanging.Limit)
                 throw new TimeoutException($"the ranges do not get {ReplicationFactor} replicas: {Nodes[0].Log}");
@@ -274,14 +332,19 @@ internal sealed class FaultCluster : IAsyncDisposable
         }
     }
 
-    private ClusterNode Place(int number) => new(number, _network, _directory.FullName, _directory.Name, _membership.Of(number));
+    private ClusterNode Place(int number) =>
+        new(number, _network, _directory.FullName, _directory.Name, _membership.Of(number));
 
     private async Task<T?> AskAsync<T>(ClusterNode through, string path, CancellationToken cancellationToken)
         where T : class
     {
         try
         {
-            return await _polling.GetFromJsonAsync<T>(new Uri(through.Url + path), JsonSerializerOptions.Web, cancellationToken);
+            return await _polling.GetFromJsonAsync<T>(
+                new Uri(through.Url + path),
+                JsonSerializerOptions.Web,
+                cancellationToken
+            );
         }
         catch (Exception exception) when (exception is JsonException || NoAnswer.Is(exception, cancellationToken))
         {
@@ -291,9 +354,20 @@ internal sealed class FaultCluster : IAsyncDisposable
 
     private async Task CreateKeyspaceAsync(CancellationToken cancellationToken)
     {
-        var body = new { partitions = Ranges, replicationFactor = ReplicationFactor, splitKeys = Enumerable.Range(1, Ranges - 1).Select(RangePrefix) };
-        using var answer = await Http.PutAsJsonAsync(new Uri($"{Nodes[0].Url}/v1/keyspaces/{Keyspace}"), body, cancellationToken);
+        var body = new
+        {
+            partitions = Ranges,
+            replicationFactor = ReplicationFactor,
+            splitKeys = Enumerable.Range(1, Ranges - 1).Select(RangePrefix),
+        };
+        using var answer = await Http.PutAsJsonAsync(
+            new Uri($"{Nodes[0].Url}/v1/keyspaces/{Keyspace}"),
+            body,
+            cancellationToken
+        );
         if (answer.StatusCode != HttpStatusCode.Created)
-            throw new InvalidOperationException($"the keyspace was not created: {await answer.Content.ReadAsStringAsync(cancellationToken)}");
+            throw new InvalidOperationException(
+                $"the keyspace was not created: {await answer.Content.ReadAsStringAsync(cancellationToken)}"
+            );
     }
 }

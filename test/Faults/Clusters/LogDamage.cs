@@ -6,7 +6,10 @@ internal static class LogDamage
     /// <summary>Size of a segment's header; what follows are frames. See docs/formats/wal.md.</summary>
     private const int HeaderBytes = 72;
 
-    /// <summary>Flips one bit in the middle of what each replica's log holds, so that whole records follow it: no torn tail looks like that.</summary>
+    /// <summary>
+    /// Flips one bit in the middle of what each replica's log holds, so that whole records follow it: no torn tail
+    /// looks like that.
+    /// </summary>
     /// <returns>The damaged files.</returns>
     public static IReadOnlyList<string> FlipBits(ClusterNode node)
     {

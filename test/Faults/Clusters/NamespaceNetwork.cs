@@ -3,9 +3,10 @@ using System.Globalization;
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>
-/// A network namespace per node on a bridge of this host, where the clients are. A cut drops packets without a word, so that connections
-/// hang as they do in life. Needs Linux, root, <c>ip</c> and <c>iptables</c>. The names carry the process id, so that nothing of another
-/// run is touched and what a killed run left behind can be told and is removed by the next one.
+/// A network namespace per node on a bridge of this host, where the clients are. A cut drops packets without a word, so
+/// that connections hang as they do in life. Needs Linux, root, <c>ip</c> and <c>iptables</c>. The names carry the
+/// process id, so that nothing of another run is touched and what a killed run left behind can be told and is removed
+/// by the next one.
 /// </summary>
 internal sealed class NamespaceNetwork : INodeNetwork
 {
@@ -53,7 +54,9 @@ internal sealed class NamespaceNetwork : INodeNetwork
     public RegionWire? Wire { get; private set; }
 
     /// <param name="nodes">How many.</param>
-    /// <param name="regions">The nodes are divided in order among so many bridges. This host is on each of them.</param>
+    /// <param name="regions">
+    /// The nodes are divided in order among so many bridges. This host is on each of them.
+    /// </param>
     /// <param name="delay">From one region to another.</param>
     public static NamespaceNetwork Create(int nodes, int regions = 1, TimeSpan delay = default)
     {
@@ -73,7 +76,8 @@ internal sealed class NamespaceNetwork : INodeNetwork
     public int TakePort() => _ports++;
 
     /// <summary>The first node no longer hears the second.</summary>
-    public void Deafen(ClusterNode node, ClusterNode to) => Rule(node, "-A", "INPUT", "-s", AddressOf(to.Number), "-j", "DROP");
+    public void Deafen(ClusterNode node, ClusterNode to) =>
+        Rule(node, "-A", "INPUT", "-s", AddressOf(to.Number), "-j", "DROP");
 
     /// <summary>Neither hears the other.</summary>
     public void Cut(ClusterNode one, ClusterNode other)
@@ -97,7 +101,8 @@ internal sealed class NamespaceNetwork : INodeNetwork
 
     private void Remove()
     {
-        // A namespace lives on, with its link, as long as a socket of a killed process does; its link on this side goes at once.
+        // A namespace lives on, with its link, as long as a socket of a killed process does; its link on this side goes
+        // at once.
         foreach (var link in _links)
             Command.Try("ip", "link", "del", link);
         foreach (var name in _namespaces)
@@ -107,7 +112,8 @@ internal sealed class NamespaceNetwork : INodeNetwork
         Wire?.Dispose();
     }
 
-    private void Rule(ClusterNode node, params string[] rule) => Command.Run("ip", ["netns", "exec", NamespaceOf(node.Number), "iptables", "-w", .. rule]);
+    private void Rule(ClusterNode node, params string[] rule) =>
+        Command.Run("ip", ["netns", "exec", NamespaceOf(node.Number), "iptables", "-w", .. rule]);
 
     private void Build(int nodes, int regions, TimeSpan delay)
     {
@@ -167,18 +173,30 @@ internal sealed class NamespaceNetwork : INodeNetwork
     /// <summary>One of 10.77.0.0 to 10.77.255.0 that this host has nothing to do with.</summary>
     private static string FreeNetwork()
     {
-        var used = System.Net.NetworkInformation.NetworkInterface.GetAllNetworkInterfaces()
-            .SelectMany(link => link.GetIPProperties().UnicastAddresses).Select(address => address.Address.ToString()).ToList();
-        return Enumerable.Range(0, 256).Select(third => $"10.77.{(Environment.ProcessId + third) % 256}")
+        var used = System
+            .Net.NetworkInformation.NetworkInterface.GetAllNetworkInterfaces()
+            .SelectMany(link => link.GetIPProperties().UnicastAddresses)
+            .Select(address => address.Address.ToString())
+            .ToList();
+        return Enumerable
+            .Range(0, 256)
+            .Select(third => $"10.77.{(Environment.ProcessId + third) % 256}")
             .First(network => !used.Exists(address => address.StartsWith($"{network}.", StringComparison.Ordinal)));
     }
 
-    /// <summary>Removes what runs left behind that were killed: namespaces and links of process ids that do not exist any more.</summary>
+    /// <summary>
+    /// Removes what runs left behind that were killed: namespaces and links of process ids that do not exist any more.
+    /// </summary>
     private static void Sweep()
     {
         if (Directory.Exists("/run/netns"))
         {
-            foreach (var name in Directory.EnumerateFiles("/run/netns", $"{Prefix}*").Select(path => Path.GetFileName(path)!).Where(IsLeft))
+            foreach (
+                var name in Directory
+                    .EnumerateFiles("/run/netns", $"{Prefix}*")
+                    .Select(path => Path.GetFileName(path)!)
+                    .Where(IsLeft)
+            )
                 Command.Try("ip", "netns", "del", name);
         }
 
@@ -192,6 +210,7 @@ internal sealed class NamespaceNetwork : INodeNetwork
     private static bool IsLeft(string name)
     {
         var digits = string.Concat(name.Skip(Prefix.Length).TakeWhile(char.IsAsciiDigit));
-        return int.TryParse(digits, CultureInfo.InvariantCulture, out var process) && !Directory.Exists($"/proc/{process}");
+        return int.TryParse(digits, CultureInfo.InvariantCulture, out var process)
+            && !Directory.Exists($"/proc/{process}");
     }
 }

@@ -1,11 +1,20 @@
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>A range as <c>GET /v1/ranges</c> shows it; what the tests look at.</summary>
-internal sealed record RangeSight(long Id, string? Start, string? Leader, ulong Epoch, IReadOnlyList<ReplicaSight> Replicas, long? Bytes)
+internal sealed record RangeSight(
+    long Id,
+    string? Start,
+    string? Leader,
+    ulong Epoch,
+    IReadOnlyList<ReplicaSight> Replicas,
+    long? Bytes
+)
 {
     /// <summary>A leader, and as many replicas as there should be, all of them up to date.</summary>
     public bool IsWhole(int replicationFactor) =>
-        Leader is not null && Replicas.Count == replicationFactor && Replicas.All(replica => replica is { State: "member", Lag: 0 });
+        Leader is not null
+        && Replicas.Count == replicationFactor
+        && Replicas.All(replica => replica is { State: "member", Lag: 0 });
 
     public override string ToString() =>
         $"range {Id} leader {Leader ?? "none"} epoch {Epoch}: {string.Join(", ", Replicas.Select(replica => $"{replica.Node} {replica.State} lsn {replica.Lsn} lag {replica.Lag} {replica.Detail}"))}";
@@ -17,7 +26,9 @@ internal sealed record ReplicaSight(string Node, string Role, string State, ulon
 /// <summary>The answer.</summary>
 internal sealed record RangeSightList(IReadOnlyList<RangeSight> Ranges);
 
-/// <summary>The same answer for all keyspaces. Idle and eventual ranges lack most members of a <see cref="RangeSight"/>.</summary>
+/// <summary>
+/// The same answer for all keyspaces. Idle and eventual ranges lack most members of a <see cref="RangeSight"/>.
+/// </summary>
 internal sealed record AllRangesSight(IReadOnlyList<System.Text.Json.JsonElement> Ranges)
 {
     public bool Have(int replicas) => Ranges.All(range => range.GetProperty("replicas").GetArrayLength() == replicas);

@@ -8,14 +8,18 @@ using Microsoft.Win32.SafeHandles;
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>
-/// The long way between the bridges of regions. Each bridge has a TAP device, and every Ethernet frame from one reaches the others after a delay. Many kernels
-/// lack netem, which would do the same. A cut drops frames without a word. See Documentation/networking/tuntap.rst of Linux.
+/// The long way between the bridges of regions. Each bridge has a TAP device, and every Ethernet frame from one reaches
+/// the others after a delay. Many kernels lack netem, which would do the same. A cut drops frames without a word. See
+/// Documentation/networking/tuntap.rst of Linux.
 /// </summary>
 internal sealed class RegionWire : IDisposable
 {
     private const nuint SetInterface = 0x400454CA; // TUNSETIFF
     private const short TapWithoutHeader = 0x0002 | 0x1000; // IFF_TAP | IFF_NO_PI
-    private const int NameBytes = 16, RequestBytes = 40, AddressBytes = 6, FrameBytes = 2048;
+    private const int NameBytes = 16,
+        RequestBytes = 40,
+        AddressBytes = 6,
+        FrameBytes = 2048;
 
     private readonly TimeSpan _delay;
     private readonly SafeFileHandle[] _taps;
@@ -64,10 +68,13 @@ internal sealed class RegionWire : IDisposable
         var request = new byte[RequestBytes];
         Encoding.ASCII.GetBytes(device, request);
         BitConverter.TryWriteBytes(request.AsSpan(NameBytes), TapWithoutHeader);
-        return Control(tap, SetInterface, request) == 0 ? tap : throw new Win32Exception(Marshal.GetLastPInvokeError(), $"no TAP device {device}");
+        return Control(tap, SetInterface, request) == 0
+            ? tap
+            : throw new Win32Exception(Marshal.GetLastPInvokeError(), $"no TAP device {device}");
     }
 
-    private static long AddressAt(byte[] frame, int offset) => BitConverter.ToInt64(frame, offset) & ((1L << (8 * AddressBytes)) - 1);
+    private static long AddressAt(byte[] frame, int offset) =>
+        BitConverter.ToInt64(frame, offset) & ((1L << (8 * AddressBytes)) - 1);
 
     private void Receive(int region)
     {
@@ -75,7 +82,10 @@ internal sealed class RegionWire : IDisposable
         var buffer = new byte[FrameBytes];
         try
         {
-            while (Read(_taps[region], buffer, FrameBytes) is var length && (length > 0 || Marshal.GetLastPInvokeError() == Interrupted))
+            while (
+                Read(_taps[region], buffer, FrameBytes) is var length
+                && (length > 0 || Marshal.GetLastPInvokeError() == Interrupted)
+            )
             {
                 if (length <= 0)
                     continue;

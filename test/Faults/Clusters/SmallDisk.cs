@@ -3,8 +3,8 @@ using System.Globalization;
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>
-/// A file system in memory of a fixed size for one node's data. Needs Linux and root. It is taken away with the last process that has a
-/// file open in it, so it can be unmounted whatever still runs.
+/// A file system in memory of a fixed size for one node's data. Needs Linux and root. It is taken away with the last
+/// process that has a file open in it, so it can be unmounted whatever still runs.
 /// </summary>
 internal sealed class SmallDisk : IDisposable
 {
@@ -42,7 +42,15 @@ internal sealed class SmallDisk : IDisposable
     public static SmallDisk Mount(string directory, int megabytes)
     {
         System.IO.Directory.CreateDirectory(directory);
-        Command.Run("mount", "-t", "tmpfs", "-o", string.Create(CultureInfo.InvariantCulture, $"size={megabytes}m,mode=700"), "graindb", directory);
+        Command.Run(
+            "mount",
+            "-t",
+            "tmpfs",
+            "-o",
+            string.Create(CultureInfo.InvariantCulture, $"size={megabytes}m,mode=700"),
+            "graindb",
+            directory
+        );
         return new SmallDisk(directory);
     }
 
@@ -51,7 +59,7 @@ internal sealed class SmallDisk : IDisposable
     {
         using var ballast = File.Create(Ballast, bufferSize: 1);
         var block = new byte[Megabyte];
-        for (var size = block.Length; size > 0;)
+        for (var size = block.Length; size > 0; )
         {
             try
             {

@@ -4,7 +4,8 @@ using GrainDb.Faults.Clusters;
 namespace GrainDb.Faults.Eventual;
 
 /// <summary>
-/// Clients that increment counters by 1, each increment with a key with which it is repeated, through one node after the other, until it is answered: what they were told is exactly what must count.
+/// Clients that increment counters by 1, each increment with a key with which it is repeated, through one node after
+/// the other, until it is answered: what they were told is exactly what must count.
 /// </summary>
 internal sealed class CountingLoad : IAsyncDisposable
 {
@@ -25,31 +26,52 @@ internal sealed class CountingLoad : IAsyncDisposable
 
     /// <param name="calls">How to ask.</param>
     /// <param name="nodes">Whom.</param>
-    /// <param name="paths">The counters; every client has one of them, and shares it with others where there are fewer counters than clients.</param>
+    /// <param name="paths">
+    /// The counters; every client has one of them, and shares it with others where there are fewer counters than
+    /// clients.
+    /// </param>
     /// <param name="clients">How many.</param>
     /// <param name="most">Increments after which no more begin.</param>
     /// <param name="cancellationToken">Ends it without waiting for answers.</param>
-    public CountingLoad(EventualCalls calls, IReadOnlyList<ClusterNode> nodes, IReadOnlyList<string> paths, int clients, int most, CancellationToken cancellationToken)
+    public CountingLoad(
+        EventualCalls calls,
+        IReadOnlyList<ClusterNode> nodes,
+        IReadOnlyList<string> paths,
+        int clients,
+        int most,
+        CancellationToken cancellationToken
+    )
     {
         _calls = calls;
         _nodes = nodes;
         _paths = paths;
         _most = most;
         _cancellationToken = cancellationToken;
-        _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => CountAsync(client), cancellationToken))];
+        _clients =
+        [
+            .. Enumerable.Range(0, clients).Select(client => Task.Run(() => CountAsync(client), cancellationToken)),
+        ];
     }
 
     public int Acknowledged => Volatile.Read(ref _acknowledged);
 
-    /// <summary>Whether all increments were made, or a client has ended in an error, which <see cref="StopAsync"/> tells.</summary>
+    /// <summary>
+    /// Whether all increments were made, or a client has ended in an error, which <see cref="StopAsync"/> tells.
+    /// </summary>
     public bool IsDone => Acknowledged >= _most || Array.Exists(_clients, client => client.IsFaulted);
 
     /// <summary>Attempts by what became of them; all that were not acknowledged were made again.</summary>
-    public string Summary => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Acknowledged} increments acknowledged; of the attempts {_refused} were refused and {_unknown} of unknown outcome, and made again");
+    public string Summary =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Acknowledged} increments acknowledged; "
+                + $"of the attempts {_refused} were refused and {_unknown} of unknown outcome, and made again"
+        );
 
-    /// <summary>Waits until every client has counted again, or one has ended, which <see cref="StopAsync"/> tells where it is an error.</summary>
+    /// <summary>
+    /// Waits until every client has counted again, or one has ended, which <see cref="StopAsync"/> tells where it is an
+    /// error.
+    /// </summary>
     /// <param name="times">How often each.</param>
     /// <exception cref="TimeoutException">Some have not.</exception>
     public async Task EveryClientCountsAsync(int times)
@@ -64,7 +86,11 @@ internal sealed class CountingLoad : IAsyncDisposable
         }
         catch (TimeoutException exception)
         {
-            throw new TimeoutException($"{milestone.Missing} clients did not count {times} times in {Hanging.Limit.TotalSeconds:0} s; {Summary}", exception);
+            throw new TimeoutException(
+                $"{milestone.Missing} clients did not count {times} times in {Hanging.Limit.TotalSeconds:0} s; "
+                    + $"{Summary}",
+                exception
+            );
         }
     }
 
@@ -95,7 +121,11 @@ internal sealed class CountingLoad : IAsyncDisposable
     {
         for (var attempt = 1; ; attempt++)
         {
-            var read = await _calls.SendAsync(HttpMethod.Get, _nodes[attempt % _nodes.Count], $"{path}?consistency=all");
+            var read = await _calls.SendAsync(
+                HttpMethod.Get,
+                _nodes[attempt % _nodes.Count],
+                $"{path}?consistency=all"
+            );
             if (read.IsDone)
                 return read.Json.GetProperty("value").GetInt64();
             if (read.Status == 404)
@@ -126,7 +156,13 @@ internal sealed class CountingLoad : IAsyncDisposable
             {
                 var node = _nodes[(client + attempt) % _nodes.Count];
                 var key = string.Create(CultureInfo.InvariantCulture, $"count-{client}-{number}");
-                var answer = await _calls.SendAsync(HttpMethod.Post, node, _paths[client % _paths.Count], """{"increment":1}""", idempotencyKey: key);
+                var answer = await _calls.SendAsync(
+                    HttpMethod.Post,
+                    node,
+                    _paths[client % _paths.Count],
+                    """{"increment":1}""",
+                    idempotencyKey: key
+                );
                 if (answer.IsDone)
                     break;
                 if (answer.Status is not (0 or 409 or 429 or 503 or 504))

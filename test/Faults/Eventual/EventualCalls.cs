@@ -15,12 +15,19 @@ internal sealed record EventualAnswer(int Status, string Text, string? Context)
     public bool IsDone => Status is >= 200 and < 300;
 
     /// <summary>The values that stand.</summary>
-    public IReadOnlyList<string> Values => Status switch
-    {
-        (int)HttpStatusCode.OK => [Text],
-        (int)HttpStatusCode.MultipleChoices => [.. Json.GetProperty("siblings").EnumerateArray().Select(sibling => sibling.GetProperty("value").GetString()!).Order(StringComparer.Ordinal)],
-        _ => [],
-    };
+    public IReadOnlyList<string> Values =>
+        Status switch
+        {
+            (int)HttpStatusCode.OK => [Text],
+            (int)HttpStatusCode.MultipleChoices =>
+            [
+                .. Json.GetProperty("siblings")
+                    .EnumerateArray()
+                    .Select(sibling => sibling.GetProperty("value").GetString()!)
+                    .Order(StringComparer.Ordinal),
+            ],
+            _ => [],
+        };
 
     public JsonElement Json => JsonDocument.Parse(Text).RootElement;
 
@@ -34,12 +41,24 @@ internal sealed class EventualCalls(ClientPatience patience, CancellationToken c
 
     public async Task CreateAsync(ClusterNode node, string keyspace, string conflict)
     {
-        var created = await SendAsync(HttpMethod.Put, node, $"keyspaces/{keyspace}", $$"""{"family":"eventual","conflict":"{{conflict}}","partitions":8,"replicationFactor":3}""");
+        var created = await SendAsync(
+            HttpMethod.Put,
+            node,
+            $"keyspaces/{keyspace}",
+            $$"""{"family":"eventual","conflict":"{{conflict}}","partitions":8,"replicationFactor":3}"""
+        );
         if (!created.IsDone)
             throw new InvalidOperationException($"the keyspace was not created: {created}");
     }
 
-    public async Task<EventualAnswer> SendAsync(HttpMethod method, ClusterNode node, string path, string? body = null, string? context = null, string? idempotencyKey = null)
+    public async Task<EventualAnswer> SendAsync(
+        HttpMethod method,
+        ClusterNode node,
+        string path,
+        string? body = null,
+        string? context = null,
+        string? idempotencyKey = null
+    )
     {
         using var request = new HttpRequestMessage(method, new Uri($"{node.Url}/v1/{path}"));
         if (context is not null)
@@ -47,7 +66,11 @@ internal sealed class EventualCalls(ClientPatience patience, CancellationToken c
         if (idempotencyKey is not null)
             request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
         if (body is not null)
-            request.Content = new StringContent(body, Encoding.UTF8, body.StartsWith('{') ? "application/json" : "text/plain");
+            request.Content = new StringContent(
+                body,
+                Encoding.UTF8,
+                body.StartsWith('{') ? "application/json" : "text/plain"
+            );
         try
         {
             using var answer = await _http.SendAsync(request, cancellationToken);

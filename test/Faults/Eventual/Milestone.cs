@@ -1,6 +1,9 @@
 namespace GrainDb.Faults.Eventual;
 
-/// <summary>Reached when each of some clients has done something so often, counted from here; or when one of them has ended, and no more can come.</summary>
+/// <summary>
+/// Reached when each of some clients has done something so often, counted from here; or when one of them has ended, and
+/// no more can come.
+/// </summary>
 internal sealed class Milestone
 {
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,7 +4,9 @@ using GrainDb.Faults.Clusters;
 
 namespace GrainDb.Faults.Eventual;
 
-/// <summary>What the nodes say of the partitions of a keyspace and of their repair. To look repairs nothing, which a read would.</summary>
+/// <summary>
+/// What the nodes say of the partitions of a keyspace and of their repair. To look repairs nothing, which a read would.
+/// </summary>
 internal static class Partitions
 {
     /// <summary>Waits until the replicas of every partition hold the same.</summary>
@@ -14,7 +16,13 @@ internal static class Partitions
     /// <param name="keys">Keys that all partitions together must have at least.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Bytes of one copy of the keyspace; null when the time was up first.</returns>
-    public static async Task<long?> AgreeAsync(EventualCalls calls, FaultCluster cluster, string keyspace, int keys, CancellationToken cancellationToken)
+    public static async Task<long?> AgreeAsync(
+        EventualCalls calls,
+        FaultCluster cluster,
+        string keyspace,
+        int keys,
+        CancellationToken cancellationToken
+    )
     {
         var waited = Stopwatch.StartNew();
         while (true)
@@ -31,7 +39,9 @@ internal static class Partitions
 
     /// <returns>Null of a replica that is not in memory, or whose node does not answer.</returns>
     private static string? RootOf(JsonElement replica) =>
-        replica.TryGetProperty("eventual", out var eventual) && eventual.ValueKind == JsonValueKind.Object ? eventual.GetProperty("root").GetString() : null;
+        replica.TryGetProperty("eventual", out var eventual) && eventual.ValueKind == JsonValueKind.Object
+            ? eventual.GetProperty("root").GetString()
+            : null;
 
     private static long? BytesOf(EventualAnswer answer, int keys)
     {

@@ -27,12 +27,17 @@ public sealed class KilledUnderWritesTests : IDisposable
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var endpoint = $"http://127.0.0.1:{TestPorts.Take()}";
-        var clients = Enumerable.Range(0, Clients).Select(number => new RecordingClient(_http, endpoint, "default", number)).ToList();
+        var clients = Enumerable
+            .Range(0, Clients)
+            .Select(number => new RecordingClient(_http, endpoint, "default", number))
+            .ToList();
         await using (var server = Start(endpoint))
         {
             await server.AnswersAsync($"{endpoint}/health/ready", HttpStatusCode.OK, cancellationToken);
             var enough = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var writing = clients.Select(client => client.WriteUntilGoneAsync(enough, WritesBeforeTheKill, cancellationToken)).ToList();
+            var writing = clients
+                .Select(client => client.WriteUntilGoneAsync(enough, WritesBeforeTheKill, cancellationToken))
+                .ToList();
             await Task.WhenAny(enough.Task, Task.WhenAll(writing)).WaitAsync(Hanging.Limit, cancellationToken);
             server.Kill();
             await Task.WhenAll(writing);
@@ -60,13 +65,22 @@ public sealed class KilledUnderWritesTests : IDisposable
                 await nodes[node].AnswersAsync($"{endpoints[node]}/health/ready", HttpStatusCode.OK, cancellationToken);
             using var created = await _http.PutAsync(
                 new Uri($"{endpoints[0]}/v1/keyspaces/wide"),
-                new StringContent("""{"partitioning":"hash","partitions":12,"replicationFactor":1}""", System.Text.Encoding.UTF8, "application/json"),
-                cancellationToken);
+                new StringContent(
+                    """{"partitioning":"hash","partitions":12,"replicationFactor":1}""",
+                    System.Text.Encoding.UTF8,
+                    "application/json"
+                ),
+                cancellationToken
+            );
             Assert.Equal(HttpStatusCode.Created, created.StatusCode);
             var written = new Dictionary<string, string>();
             for (var i = 0; i < 120; i++)
             {
-                using var answer = await _http.PutAsync(new Uri($"{endpoints[i % 3]}/v1/kv/wide/k{i}"), new StringContent($"v{i}"), cancellationToken);
+                using var answer = await _http.PutAsync(
+                    new Uri($"{endpoints[i % 3]}/v1/kv/wide/k{i}"),
+                    new StringContent($"v{i}"),
+                    cancellationToken
+                );
                 Assert.Equal(HttpStatusCode.Created, answer.StatusCode);
                 written[$"k{i}"] = answer.Headers.ETag!.Tag;
             }
@@ -75,18 +89,22 @@ public sealed class KilledUnderWritesTests : IDisposable
             await nodes[2].DisposeAsync();
 
             // All at once, because each read of a range that is away may wait out its time limit.
-            var statuses = await Task.WhenAll(written.Keys.Select(async key =>
-            {
-                using var request = new HttpRequestMessage(HttpMethod.Get, $"{endpoints[0]}/v1/kv/wide/{key}");
-                request.Headers.Add("GrainDb-Timeout", "10s");
-                using var answer = await _http.SendAsync(request, cancellationToken);
-                return answer.StatusCode;
-            }));
+            var statuses = await Task.WhenAll(
+                written.Keys.Select(async key =>
+                {
+                    using var request = new HttpRequestMessage(HttpMethod.Get, $"{endpoints[0]}/v1/kv/wide/{key}");
+                    request.Headers.Add("GrainDb-Timeout", "10s");
+                    using var answer = await _http.SendAsync(request, cancellationToken);
+                    return answer.StatusCode;
+                })
+            );
 
             // Its ranges are unavailable and say so; those of the others go on.
             Assert.Contains(HttpStatusCode.OK, statuses);
             Assert.Contains(HttpStatusCode.ServiceUnavailable, statuses);
-            Assert.All(statuses, status => Assert.True(status is HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable, status.ToString()));
+            Assert.All(statuses, status =>
+                Assert.True(status is HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable, status.ToString())
+            );
 
             nodes[2] = StartNode(3, endpoints);
             await nodes[2].AnswersAsync($"{endpoints[2]}/health/ready", HttpStatusCode.OK, cancellationToken);
@@ -107,13 +125,22 @@ public sealed class KilledUnderWritesTests : IDisposable
     private GrainDbProcess Start(string endpoint) =>
         GrainDbProcess.Start(_directory.Path, "--nodes", "3", "--data", _directory["data"], "--http", endpoint);
 
-    private GrainDbProcess StartNode(int node, string[] endpoints) => GrainDbProcess.Start(
-        _directory.Path,
-        "--node", $"node{node}",
-        "--http", endpoints[node - 1],
-        "--silo-port", $"{TestPorts.Take()}",
-        "--gateway-port", $"{TestPorts.Take()}",
-        "--data", _directory["data"],
-        "--membership", $"file:{_directory["cluster"]}",
-        "--bootstrap", "node1,node2,node3");
+    private GrainDbProcess StartNode(int node, string[] endpoints) =>
+        GrainDbProcess.Start(
+            _directory.Path,
+            "--node",
+            $"node{node}",
+            "--http",
+            endpoints[node - 1],
+            "--silo-port",
+            $"{TestPorts.Take()}",
+            "--gateway-port",
+            $"{TestPorts.Take()}",
+            "--data",
+            _directory["data"],
+            "--membership",
+            $"file:{_directory["cluster"]}",
+            "--bootstrap",
+            "node1,node2,node3"
+        );
 }

@@ -6,8 +6,8 @@ using Xunit;
 namespace GrainDb.Faults.Keys;
 
 /// <summary>
-/// Writes one key after the other through HTTP and remembers what was answered. A value says which key and attempt it belongs
-/// to and is long enough that half of it would be noticed.
+/// Writes one key after the other through HTTP and remembers what was answered. A value says which key and attempt it
+/// belongs to and is long enough that half of it would be noticed.
 /// </summary>
 internal sealed class RecordingClient(HttpClient http, string endpoint, string keyspace, int number)
 {
@@ -47,7 +47,10 @@ internal sealed class RecordingClient(HttpClient http, string endpoint, string k
         foreach (var (key, (value, version)) in _acknowledged)
         {
             using var answer = await http.GetAsync(Url(key), cancellationToken);
-            Assert.True(answer.StatusCode == HttpStatusCode.OK, $"{key} was acknowledged as {version} and is gone: {answer.StatusCode}");
+            Assert.True(
+                answer.StatusCode == HttpStatusCode.OK,
+                $"{key} was acknowledged as {version} and is gone: {answer.StatusCode}"
+            );
             Assert.Equal(version, answer.Headers.ETag!.Tag);
             Assert.Equal(value, await answer.Content.ReadAsStringAsync(cancellationToken));
         }

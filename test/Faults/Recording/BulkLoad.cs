@@ -3,7 +3,9 @@ using GrainDb.Faults.Clusters;
 
 namespace GrainDb.Faults.Recording;
 
-/// <summary>Clients that write large values, each under a key of its own, to all ranges in turn: so that states grow fast.</summary>
+/// <summary>
+/// Clients that write large values, each under a key of its own, to all ranges in turn: so that states grow fast.
+/// </summary>
 internal sealed class BulkLoad : IAsyncDisposable
 {
     private const int Clients = 2;
@@ -18,7 +20,13 @@ internal sealed class BulkLoad : IAsyncDisposable
     /// <param name="history">Takes down what they do.</param>
     /// <param name="cancellationToken">The end of the test.</param>
     public BulkLoad(IReadOnlyList<ClusterNode> nodes, History history, CancellationToken cancellationToken) =>
-        _clients = [.. Enumerable.Range(FirstClient, Clients).Select(number => Task.Run(() => RunAsync(number, nodes, history, cancellationToken), CancellationToken.None))];
+        _clients = [
+            .. Enumerable
+                .Range(FirstClient, Clients)
+                .Select(number =>
+                    Task.Run(() => RunAsync(number, nodes, history, cancellationToken), CancellationToken.None)
+                ),
+        ];
 
     public async ValueTask DisposeAsync()
     {
@@ -28,12 +36,20 @@ internal sealed class BulkLoad : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task RunAsync(int number, IReadOnlyList<ClusterNode> nodes, History history, CancellationToken cancellationToken)
+    private async Task RunAsync(
+        int number,
+        IReadOnlyList<ClusterNode> nodes,
+        History history,
+        CancellationToken cancellationToken
+    )
     {
         var client = new KeyClient(_http, history, number, ClientPatience.Default, ValueBytes);
         for (var write = 0; !_stop.IsCancellationRequested; write++)
         {
-            var key = string.Create(CultureInfo.InvariantCulture, $"{FaultCluster.RangePrefix((number + write) % FaultCluster.Ranges)}bulk/{number}/{write}");
+            var key = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{FaultCluster.RangePrefix((number + write) % FaultCluster.Ranges)}bulk/{number}/{write}"
+            );
             await client.PutAsync(nodes[write % nodes.Count], key, cancellationToken);
         }
     }

@@ -8,15 +8,17 @@ namespace GrainDb.Faults.Recording;
 internal sealed record TimedRequest(string Kind, string Node, TimeSpan Invoked, TimeSpan Returned, Answer Answer);
 
 /// <summary>
-/// Clients for what applications ask beside single keys: transactions, sagas, eventual keys, lists and keyspaces. Each ordered pair of nodes has one client of
-/// each kind, which begins at one node and continues at the other, as behind a load balancer.
+/// Clients for what applications ask beside single keys: transactions, sagas, eventual keys, lists and keyspaces. Each
+/// ordered pair of nodes has one client of each kind, which begins at one node and continues at the other, as behind a
+/// load balancer.
 /// </summary>
 internal sealed class EveryRequest(History history, ClientPatience patience) : IAsyncDisposable
 {
     private const string Signalled =
         """{"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"go"}]}""";
 
-    private const string Order = """ "customer":"Ada","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"} """;
+    private const string Order =
+        """ "customer":"Ada","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"} """;
 
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
@@ -45,20 +47,30 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
         ];
         foreach (var (path, body) in needed)
         {
-            if (await _calls.SendAsync(HttpMethod.Put, nodes[0], path, body, null, CancellationToken.None) is { IsDone: false } refused)
+            if (
+                await _calls.SendAsync(HttpMethod.Put, nodes[0], path, body, null, CancellationToken.None) is
+                { IsDone: false } refused
+            )
                 throw new InvalidOperationException($"PUT {path}: {refused.Said} {refused.Body}");
         }
 
         (Func<ClusterNode, ClusterNode, Task> Run, TimeSpan Pace)[] kinds =
         [
-            (TransferAsync, TransferPace), (CommitAsync, Pace), (RollBackAsync, Pace), (OrderAsync, Pace), (SignalAsync, Pace), (CountAsync, Pace), (ListAsync, Pace * 4),
+            (TransferAsync, TransferPace),
+            (CommitAsync, Pace),
+            (RollBackAsync, Pace),
+            (OrderAsync, Pace),
+            (SignalAsync, Pace),
+            (CountAsync, Pace),
+            (ListAsync, Pace * 4),
             (CreateAndDeleteAsync, KeyspacePace),
         ];
         _clients = Task.WhenAll(
             from kind in kinds
             from first in nodes
             from second in nodes.Where(other => other != first)
-            select Task.Run(() => RepeatAsync(() => kind.Run(first, second), kind.Pace)));
+            select Task.Run(() => RepeatAsync(() => kind.Run(first, second), kind.Pace))
+        );
     }
 
     /// <summary>Lets the requests that are under way end.</summary>
@@ -79,7 +91,8 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
     {
         while (!_stopping.IsCancellationRequested)
         {
-            await Task.Delay(pace * 2 * Random.Shared.NextDouble(), _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the pace of the load
+            await Task.Delay(pace * 2 * Random.Shared.NextDouble(), _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the pace of the load
             await run();
         }
     }
@@ -87,9 +100,20 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
     /// <summary>The other node reads the keys, so it meets what a stopped coordinator has prepared.</summary>
     private async Task TransferAsync(ClusterNode first, ClusterNode second)
     {
-        string[] keys = [$"a/{first.Name}/{second.Name}", $"b/{first.Name}/{second.Name}", $"c/{first.Name}/{second.Name}"];
+        string[] keys =
+        [
+            $"a/{first.Name}/{second.Name}",
+            $"b/{first.Name}/{second.Name}",
+            $"c/{first.Name}/{second.Name}",
+        ];
         var writes = keys.Select(key => $$$"""{"increment":{"keyspace":"every","key":"{{{key}}}","by":1}}""");
-        var transfer = SendAsync("transact", HttpMethod.Post, first, "transact", $$"""{"writes":[{{string.Join(',', writes)}}]}""");
+        var transfer = SendAsync(
+            "transact",
+            HttpMethod.Post,
+            first,
+            "transact",
+            $$"""{"writes":[{{string.Join(',', writes)}}]}"""
+        );
         await Task.WhenAny(transfer, Task.Delay(Pace)); // a read of a transfer that hangs
         await SendAsync("scan", HttpMethod.Get, second, "kv/every?limit=100");
         await transfer;
@@ -131,7 +155,17 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
     private async Task SignalAsync(ClusterNode first, ClusterNode second)
     {
         var id = NewId();
-        if (!(await SendAsync("saga start", HttpMethod.Post, first, "sagas", $$$"""{"id":"{{{id}}}","definition":"signalled","input":{ {{{Order}}} }}""")).IsDone)
+        if (
+            !(
+                await SendAsync(
+                    "saga start",
+                    HttpMethod.Post,
+                    first,
+                    "sagas",
+                    $$$"""{"id":"{{{id}}}","definition":"signalled","input":{ {{{Order}}} }}"""
+                )
+            ).IsDone
+        )
             return;
         await Task.Delay(Pace); // a person thinks
         if ((await SendAsync("saga signal", HttpMethod.Post, second, $"sagas/{id}/signals/go")).IsDone)
@@ -147,20 +181,50 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
 
     private async Task ListAsync(ClusterNode first, ClusterNode second)
     {
-        string[] paths = ["sagas?limit=5", "conflicts?keyspace=carts", "watch/every?prefix=none/&wait=0s", "keyspaces", "nodes", "ranges", "regions"];
-        await Task.WhenAll(paths.Select((path, index) => SendAsync(path.Split('?', '/')[0], HttpMethod.Get, index % 2 == 0 ? first : second, path)));
+        string[] paths =
+        [
+            "sagas?limit=5",
+            "conflicts?keyspace=carts",
+            "watch/every?prefix=none/&wait=0s",
+            "keyspaces",
+            "nodes",
+            "ranges",
+            "regions",
+        ];
+        await Task.WhenAll(
+            paths.Select(
+                (path, index) =>
+                    SendAsync(path.Split('?', '/')[0], HttpMethod.Get, index % 2 == 0 ? first : second, path)
+            )
+        );
     }
 
     private async Task CreateAndDeleteAsync(ClusterNode first, ClusterNode second)
     {
         var name = NewId();
-        if ((await SendAsync("keyspace create", HttpMethod.Put, first, $"keyspaces/{name}", """{"family":"strong","partitioning":"range"}""")).IsDone)
+        if (
+            (
+                await SendAsync(
+                    "keyspace create",
+                    HttpMethod.Put,
+                    first,
+                    $"keyspaces/{name}",
+                    """{"family":"strong","partitioning":"range"}"""
+                )
+            ).IsDone
+        )
             await SendAsync("keyspace delete", HttpMethod.Delete, second, $"keyspaces/{name}?confirm={name}");
     }
 
     private string NewId() => $"id-{Interlocked.Increment(ref _ids)}";
 
-    private async Task<Answer> SendAsync(string kind, HttpMethod method, ClusterNode node, string path, string? body = null)
+    private async Task<Answer> SendAsync(
+        string kind,
+        HttpMethod method,
+        ClusterNode node,
+        string path,
+        string? body = null
+    )
     {
         var invoked = history.Now;
         var answer = await _calls.SendAsync(method, node, path, body, null, CancellationToken.None);

@@ -17,11 +17,22 @@ internal sealed class History
 
     /// <summary>Acknowledged operations of a window, of those that are asked for.</summary>
     public int Count(TimeSpan from, TimeSpan to, Func<Operation, bool> which) =>
-        _operations.Count(operation => which(operation) && operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed && operation.Returned >= from && operation.Returned < to);
+        _operations.Count(operation =>
+            which(operation)
+            && operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed
+            && operation.Returned >= from
+            && operation.Returned < to
+        );
 
     /// <summary>How often each kind of answer was given, in one line.</summary>
-    public string Summary() => string.Join(", ", _operations
-        .CountBy(operation => $"{(operation.IsWrite ? "write" : "read")} {operation.Answer} {operation.Outcome}")
-        .OrderByDescending(pair => pair.Value)
-        .Select(pair => $"{pair.Value} x {pair.Key}"));
+    public string Summary() =>
+        string.Join(
+            ", ",
+            _operations
+                .CountBy(operation =>
+                    $"{(operation.IsWrite ? "write" : "read")} {operation.Answer} {operation.Outcome}"
+                )
+                .OrderByDescending(pair => pair.Value)
+                .Select(pair => $"{pair.Value} x {pair.Key}")
+        );
 }

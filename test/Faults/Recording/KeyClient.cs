@@ -8,8 +8,8 @@ using GrainDb.Faults.Clusters;
 namespace GrainDb.Faults.Recording;
 
 /// <summary>
-/// One client: does single operations over HTTP and records each with its times and outcome. What a problem document says about the
-/// outcome is taken down as it is, to be held against the truth later.
+/// One client: does single operations over HTTP and records each with its times and outcome. What a problem document
+/// says about the outcome is taken down as it is, to be held against the truth later.
 /// </summary>
 internal sealed class KeyClient(HttpClient http, History history, int number, ClientPatience patience, int valueBytes)
 {
@@ -27,13 +27,29 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
     public Task<Operation> CreateAsync(ClusterNode node, string key, CancellationToken cancellationToken) =>
         DoAsync(node, key, OperationKind.Create, null, cancellationToken);
 
-    public Task<Operation> CompareAndSetAsync(ClusterNode node, string key, string version, CancellationToken cancellationToken) =>
-        DoAsync(node, key, OperationKind.CompareAndSet, version, cancellationToken);
+    public Task<Operation> CompareAndSetAsync(
+        ClusterNode node,
+        string key,
+        string version,
+        CancellationToken cancellationToken
+    ) => DoAsync(node, key, OperationKind.CompareAndSet, version, cancellationToken);
 
-    private async Task<Operation> DoAsync(ClusterNode node, string key, OperationKind kind, string? condition, CancellationToken cancellationToken)
+    private async Task<Operation> DoAsync(
+        ClusterNode node,
+        string key,
+        OperationKind kind,
+        string? condition,
+        CancellationToken cancellationToken
+    )
     {
-        using var request = new HttpRequestMessage(kind == OperationKind.Read ? HttpMethod.Get : HttpMethod.Put, $"{node.Url}/v1/kv/{FaultCluster.Keyspace}/{key}");
-        request.Headers.TryAddWithoutValidation("GrainDb-Timeout", patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
+        using var request = new HttpRequestMessage(
+            kind == OperationKind.Read ? HttpMethod.Get : HttpMethod.Put,
+            $"{node.Url}/v1/kv/{FaultCluster.Keyspace}/{key}"
+        );
+        request.Headers.TryAddWithoutValidation(
+            "GrainDb-Timeout",
+            patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture)
+        );
         string? written = null;
         if (kind != OperationKind.Read)
         {
@@ -67,7 +83,11 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
         return operation;
     }
 
-    private async Task<Result> SendAsync(HttpRequestMessage request, OperationKind kind, CancellationToken cancellationToken)
+    private async Task<Result> SendAsync(
+        HttpRequestMessage request,
+        OperationKind kind,
+        CancellationToken cancellationToken
+    )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(patience.Client);
@@ -78,7 +98,8 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
         }
         catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
         {
-            return new Result(OperationOutcome.NotApplied, NotConnected); // a connection that never was has carried nothing
+            // A connection that never was has carried nothing.
+            return new Result(OperationOutcome.NotApplied, NotConnected);
         }
         catch (HttpRequestException exception)
         {
@@ -94,12 +115,19 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
         }
     }
 
-    private static async Task<Result> ReadAnswerAsync(HttpResponseMessage answer, OperationKind kind, CancellationToken cancellationToken)
+    private static async Task<Result> ReadAnswerAsync(
+        HttpResponseMessage answer,
+        OperationKind kind,
+        CancellationToken cancellationToken
+    )
     {
         var status = ((int)answer.StatusCode).ToString(CultureInfo.InvariantCulture);
         if (answer.IsSuccessStatusCode)
         {
-            var found = kind == OperationKind.Read ? WrittenValue.NameOf(await answer.Content.ReadAsStringAsync(cancellationToken)) : null;
+            var found =
+                kind == OperationKind.Read
+                    ? WrittenValue.NameOf(await answer.Content.ReadAsStringAsync(cancellationToken))
+                    : null;
             return new Result(OperationOutcome.Applied, status, answer.Headers.ETag!.Tag.Trim('"'), found);
         }
 
@@ -108,7 +136,11 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
             problem = await answer.Content.ReadFromJsonAsync<Problem>(JsonSerializerOptions.Web, cancellationToken);
         if (problem is null)
             return new Result(OperationOutcome.Unknown, $"{status} without a problem document");
-        if (answer.StatusCode == HttpStatusCode.NotFound && kind == OperationKind.Read && problem.Code == "key_not_found")
+        if (
+            answer.StatusCode == HttpStatusCode.NotFound
+            && kind == OperationKind.Read
+            && problem.Code == "key_not_found"
+        )
             return new Result(OperationOutcome.Applied, status);
         if (answer.StatusCode == HttpStatusCode.PreconditionFailed)
             return new Result(OperationOutcome.ConditionFailed, status, problem.CurrentVersion);
@@ -119,17 +151,25 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
                 "notApplied" => OperationOutcome.NotApplied,
                 _ => OperationOutcome.Unknown,
             },
-            $"{status} {problem.Code}");
+            $"{status} {problem.Code}"
+        );
     }
 
-    private readonly record struct Result(OperationOutcome Outcome, string Answer, string? Version = null, string? Found = null);
+    private readonly record struct Result(
+        OperationOutcome Outcome,
+        string Answer,
+        string? Version = null,
+        string? Found = null
+    );
 
     private sealed record Problem(string? Code, string? Outcome, string? CurrentVersion);
 }
 
 /// <summary>How long a request may take.</summary>
 /// <param name="Server">What the server is told; it answers by then.</param>
-/// <param name="Client">After this the client gives up by itself: nobody answers for a process that stands still.</param>
+/// <param name="Client">
+/// After this the client gives up by itself: nobody answers for a process that stands still.
+/// </param>
 internal sealed record ClientPatience(TimeSpan Server, TimeSpan Client)
 {
     public static ClientPatience Default { get; } = new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(4));
@@ -141,7 +181,10 @@ internal sealed record ClientPatience(TimeSpan Server, TimeSpan Client)
     public HttpClient NewHttpClient()
     {
         var http = new HttpClient { Timeout = Client };
-        http.DefaultRequestHeaders.Add("GrainDb-Timeout", Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
+        http.DefaultRequestHeaders.Add(
+            "GrainDb-Timeout",
+            Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture)
+        );
         return http;
     }
 }

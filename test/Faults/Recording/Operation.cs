@@ -20,7 +20,9 @@ internal enum OperationOutcome
     /// <summary>It happened, and the answer says what came of it.</summary>
     Applied,
 
-    /// <summary>It was refused because of what was there: a read of <see cref="Operation.Version"/> in effect.</summary>
+    /// <summary>
+    /// It was refused because of what was there: a read of <see cref="Operation.Version"/> in effect.
+    /// </summary>
     ConditionFailed,
 
     /// <summary>The server vouches that it never happens; or nothing was ever sent.</summary>
@@ -31,8 +33,9 @@ internal enum OperationOutcome
 }
 
 /// <summary>
-/// What one client did and was told. A written value occurs in one operation only, so a value that is found names the write that it came
-/// from. A client does one thing after the other; one that got no clear answer goes on, and what it left open stays open for ever.
+/// What one client did and was told. A written value occurs in one operation only, so a value that is found names the
+/// write that it came from. A client does one thing after the other; one that got no clear answer goes on, and what it
+/// left open stays open for ever.
 /// </summary>
 internal sealed record Operation
 {

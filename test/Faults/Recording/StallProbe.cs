@@ -1,9 +1,10 @@
 namespace GrainDb.Faults.Recording;
 
 /// <summary>
-/// Measures how long this machine kept runnable work from running: a timer fires at a fixed pace, and what it is late by, beyond what is usual, is time that
-/// nobody's processes had. Bounds on what the cluster must do within a time are judged without that time, so that a machine that is busy with something else
-/// does not fail them, and a cluster that is slow by itself does.
+/// Measures how long this machine kept runnable work from running: a timer fires at a fixed pace, and what it is late
+/// by, beyond what is usual, is time that nobody's processes had. Bounds on what the cluster must do within a time are
+/// judged without that time, so that a machine that is busy with something else does not fail them, and a cluster that
+/// is slow by itself does.
 /// </summary>
 internal sealed class StallProbe : IAsyncDisposable
 {
@@ -29,7 +30,9 @@ internal sealed class StallProbe : IAsyncDisposable
     public TimeSpan Between(TimeSpan from, TimeSpan to)
     {
         lock (_lock)
-            return TimeSpan.FromTicks(_stalls.Sum(stall => Math.Max(0, (Min(stall.To, to) - Max(stall.From, from)).Ticks)));
+            return TimeSpan.FromTicks(
+                _stalls.Sum(stall => Math.Max(0, (Min(stall.To, to) - Max(stall.From, from)).Ticks))
+            );
     }
 
     public async ValueTask DisposeAsync()

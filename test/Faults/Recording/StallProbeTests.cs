@@ -20,7 +20,13 @@ public sealed class StallProbeTests
         await drained.Task;
 
         Assert.Equal(280, probe.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(650)).TotalMilliseconds);
-        Assert.Equal(100, probe.Between(TimeSpan.FromMilliseconds(400), TimeSpan.FromMilliseconds(650)).TotalMilliseconds);
-        Assert.Equal(0, probe.Between(TimeSpan.FromMilliseconds(500), TimeSpan.FromMilliseconds(650)).TotalMilliseconds);
+        Assert.Equal(
+            100,
+            probe.Between(TimeSpan.FromMilliseconds(400), TimeSpan.FromMilliseconds(650)).TotalMilliseconds
+        );
+        Assert.Equal(
+            0,
+            probe.Between(TimeSpan.FromMilliseconds(500), TimeSpan.FromMilliseconds(650)).TotalMilliseconds
+        );
     }
 }

@@ -13,7 +13,9 @@ internal sealed record WorkloadOptions
     /// <summary>Keys that are in use at a time, in each range. Few, so that clients meet.</summary>
     public int KeysPerRange { get; init; } = 4;
 
-    /// <summary>After so long other keys take their turn: the history of one key stays short enough to be checked.</summary>
+    /// <summary>
+    /// After so long other keys take their turn: the history of one key stays short enough to be checked.
+    /// </summary>
     public TimeSpan KeyTurn { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Longest pause of a client between two operations; zero for none.</summary>
@@ -32,15 +34,18 @@ internal sealed record WorkloadOptions
 }
 
 /// <summary>
-/// Clients that read, write, and compare and set the same few keys through all nodes. A client stays with a node until that one fails it,
-/// as behind a load balancer.
+/// Clients that read, write, and compare and set the same few keys through all nodes. A client stays with a node until
+/// that one fails it, as behind a load balancer.
 /// </summary>
 internal sealed class Workload : IAsyncDisposable
 {
     private const int PercentReads = 40;
     private const int PercentPuts = 25;
 
-    /// <summary>One in so many operations a client moves to another node for no reason, so that a node that was away is used again.</summary>
+    /// <summary>
+    /// One in so many operations a client moves to another node for no reason, so that a node that was away is used
+    /// again.
+    /// </summary>
     private const int OperationsPerMove = 100;
 
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(50);
@@ -53,21 +58,35 @@ internal sealed class Workload : IAsyncDisposable
     private readonly HttpClient _http;
     private readonly List<Task> _clients;
 
-    private Workload(IReadOnlyList<ClusterNode> nodes, History history, WorkloadOptions options, CancellationToken cancellationToken)
+    private Workload(
+        IReadOnlyList<ClusterNode> nodes,
+        History history,
+        WorkloadOptions options,
+        CancellationToken cancellationToken
+    )
     {
         _nodes = nodes;
         _history = history;
         _options = options;
         _http = new HttpClient(_connections) { Timeout = Timeout.InfiniteTimeSpan };
-        _clients = [.. Enumerable.Range(options.FirstClient, options.Clients).Select(number => Task.Run(() => RunAsync(number, cancellationToken), CancellationToken.None))];
+        _clients =
+        [
+            .. Enumerable
+                .Range(options.FirstClient, options.Clients)
+                .Select(number => Task.Run(() => RunAsync(number, cancellationToken), CancellationToken.None)),
+        ];
     }
 
     /// <param name="nodes">The nodes that clients use.</param>
     /// <param name="history">Takes down what they do.</param>
     /// <param name="options">How they behave.</param>
     /// <param name="cancellationToken">The end of the test.</param>
-    public static Workload Start(IReadOnlyList<ClusterNode> nodes, History history, WorkloadOptions options, CancellationToken cancellationToken) =>
-        new(nodes, history, options, cancellationToken);
+    public static Workload Start(
+        IReadOnlyList<ClusterNode> nodes,
+        History history,
+        WorkloadOptions options,
+        CancellationToken cancellationToken
+    ) => new(nodes, history, options, cancellationToken);
 
     /// <summary>Every client finishes what it is at.</summary>
     public async Task StopAsync()
@@ -99,7 +118,14 @@ internal sealed class Workload : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             var key = ChooseKey(random);
-            var operation = await StepAsync(client, _nodes[node], key, versions.GetValueOrDefault(key), random, cancellationToken);
+            var operation = await StepAsync(
+                client,
+                _nodes[node],
+                key,
+                versions.GetValueOrDefault(key),
+                random,
+                cancellationToken
+            );
             var isAnswered = operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed;
             if (isAnswered && operation.Version is { } version)
                 versions[key] = version;
@@ -109,9 +135,21 @@ internal sealed class Workload : IAsyncDisposable
         }
     }
 
-    private string ChooseKey(Random random) => _options.KeyAt(_history.Now, _options.Prefixes[random.Next(_options.Prefixes.Count)], random.Next(_options.KeysPerRange));
+    private string ChooseKey(Random random) =>
+        _options.KeyAt(
+            _history.Now,
+            _options.Prefixes[random.Next(_options.Prefixes.Count)],
+            random.Next(_options.KeysPerRange)
+        );
 
-    private static Task<Operation> StepAsync(KeyClient client, ClusterNode node, string key, string? version, Random random, CancellationToken cancellationToken) =>
+    private static Task<Operation> StepAsync(
+        KeyClient client,
+        ClusterNode node,
+        string key,
+        string? version,
+        Random random,
+        CancellationToken cancellationToken
+    ) =>
         random.Next(100) switch
         {
             < PercentReads => client.ReadAsync(node, key, cancellationToken),

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace GrainDb.Faults.Recording;
 
 /// <summary>
-/// What a client writes: its number, the number of the write, the length, and that many letters. Whole it is known by its beginning, which is
-/// all that a history keeps; half of it, or two mixed, are no value that anybody wrote.
+/// What a client writes: its number, the number of the write, the length, and that many letters. Whole it is known by
+/// its beginning, which is all that a history keeps; half of it, or two mixed, are no value that anybody wrote.
 /// </summary>
 internal static class WrittenValue
 {
@@ -24,7 +24,8 @@ internal static class WrittenValue
         var end = text.IndexOf(End, StringComparison.Ordinal);
         var name = end < 0 ? "" : text[..end];
         var parts = name.Split('.');
-        var isWhole = parts.Length == 3
+        var isWhole =
+            parts.Length == 3
             && int.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var client)
             && int.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
             && text.Length == end + 1 + bytes

@@ -19,5 +19,6 @@ public sealed class WrittenValueTests
     [InlineData("7.12.3hhh")]
     [InlineData("7.3;hhh")]
     [InlineData("")]
-    public void A_part_or_a_mixture_is_not(string text) => Assert.StartsWith("damaged: ", WrittenValue.NameOf(text), StringComparison.Ordinal);
+    public void A_part_or_a_mixture_is_not(string text) =>
+        Assert.StartsWith("damaged: ", WrittenValue.NameOf(text), StringComparison.Ordinal);
 }

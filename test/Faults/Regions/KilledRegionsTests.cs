@@ -4,7 +4,9 @@ using Xunit;
 
 namespace GrainDb.Faults.Regions;
 
-/// <summary>All nodes of one region after the other get SIGKILL, under transfers between accounts at home in different regions.</summary>
+/// <summary>
+/// All nodes of one region after the other get SIGKILL, under transfers between accounts at home in different regions.
+/// </summary>
 public sealed class KilledRegionsTests
 {
     private const int Clients = 16;
@@ -25,10 +27,21 @@ public sealed class KilledRegionsTests
     public async Task No_money_is_made_and_no_anomaly_is_seen()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var keys = new WorkloadOptions { Clients = 3, Prefixes = [RegionRun.InEu, RegionRun.InUs, RegionRun.Everywhere], LongestPause = LongestPause };
+        var keys = new WorkloadOptions
+        {
+            Clients = 3,
+            Prefixes = [RegionRun.InEu, RegionRun.InUs, RegionRun.Everywhere],
+            LongestPause = LongestPause,
+        };
         await using var regions = await RegionRun.StartAsync(RegionRun.NewNetwork(), keys);
         var run = regions.Run;
-        await using var transactions = await TransactionRun.StartAsync(run, Clients, new ClientPatience(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(10)), Homes, cancellationToken);
+        await using var transactions = await TransactionRun.StartAsync(
+            run,
+            Clients,
+            new ClientPatience(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(10)),
+            Homes,
+            cancellationToken
+        );
 
         foreach (var round in run.Rounds(1))
         {
@@ -37,12 +50,24 @@ public sealed class KilledRegionsTests
             var fault = run.History.Now;
             await Task.WhenAll(regions.In(region).Select(node => node.KillAsync(cancellationToken)));
             var usual = transactions.PauseUpTo(LongestPause);
-            await run.WritesAgainAsync($"{region} is killed, survive: region", fault, regions.Outside(region), WritesAgainWithin, [RegionRun.Everywhere]);
+            await run.WritesAgainAsync(
+                $"{region} is killed, survive: region",
+                fault,
+                regions.Outside(region),
+                WritesAgainWithin,
+                [RegionRun.Everywhere]
+            );
 
             foreach (var node in regions.In(region))
                 node.Start();
             await run.Cluster.ReadyAsync(cancellationToken);
-            await run.WritesAgainAsync($"{region} is killed and started", fault, regions.In(region), Hanging.Limit, keys.Prefixes);
+            await run.WritesAgainAsync(
+                $"{region} is killed and started",
+                fault,
+                regions.In(region),
+                Hanging.Limit,
+                keys.Prefixes
+            );
             transactions.PauseUpTo(usual);
             if (began + BetweenKills - run.History.Now is { Ticks: > 0 } rest)
                 await run.LoadAsync(rest);

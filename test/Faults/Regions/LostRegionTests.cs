@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Regions;
 
-/// <summary>The region us is cut off and goes on writing. An operator takes it for lost and fails it over by force. Then it returns.</summary>
+/// <summary>
+/// The region us is cut off and goes on writing. An operator takes it for lost and fails it over by force. Then it
+/// returns.
+/// </summary>
 public sealed class LostRegionTests
 {
     private const string Ledger = "ledger";
@@ -30,14 +33,31 @@ public sealed class LostRegionTests
         await run.UntilAsync(() => _committed.Count > 2 * Entries || booking.IsCompleted, "nothing is booked");
         var cut = run.History.Now;
         regions.CutOff("us");
-        await run.WritesAgainAsync("us is lost, survive: region", cut, regions.Outside("us"), TimeSpan.FromSeconds(5), [RegionRun.Everywhere]);
+        await run.WritesAgainAsync(
+            "us is lost, survive: region",
+            cut,
+            regions.Outside("us"),
+            TimeSpan.FromSeconds(5),
+            [RegionRun.Everywhere]
+        );
         await booking;
         await BookAsync(regions, us, Entries);
 
         var until = await FailOverAsync(regions, eu);
-        var lost = _committed.Where(entry => string.CompareOrdinal(entry.Value, until) > 0).SelectMany(entry => KeysOf(entry.Key)).Order(StringComparer.Ordinal).ToList();
-        var kept = _committed.Keys.SelectMany(KeysOf).Except(lost, StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
-        Report.Say($"of {_committed.Count} transactions over two ranges, {lost.Count / 2} lie above the timestamp of the preview");
+        var lost = _committed
+            .Where(entry => string.CompareOrdinal(entry.Value, until) > 0)
+            .SelectMany(entry => KeysOf(entry.Key))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        var kept = _committed
+            .Keys.SelectMany(KeysOf)
+            .Except(lost, StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        Report.Say(
+            $"of {_committed.Count} transactions over two ranges, "
+                + $"{lost.Count / 2} lie above the timestamp of the preview"
+        );
         Assert.NotEmpty(kept);
         Assert.True(lost.Count >= 2 * Entries);
         Assert.Equal(kept, await KeysAsync(regions, eu, $"kv/{Ledger}?limit=1000", "items"));
@@ -45,7 +65,9 @@ public sealed class LostRegionTests
 
         var healed = run.History.Now;
         regions.Heal();
-        await regions.UntilAsync("the lost writes are listed", async () => (await KeysAsync(regions, eu, $"conflicts?keyspace={Ledger}&limit=1000", "conflicts")).Count >= lost.Count);
+        await regions.UntilAsync("the lost writes are listed", async () =>
+            (await KeysAsync(regions, eu, $"conflicts?keyspace={Ledger}&limit=1000", "conflicts")).Count >= lost.Count
+        );
         Report.Say($"the lost writes are listed {(run.History.Now - healed).TotalMilliseconds:0} ms after the link");
         await regions.ReadsAtHomeAsync(us, $"{Ledger}/later");
         Assert.Equal(lost, await KeysAsync(regions, us, $"conflicts?keyspace={Ledger}&limit=1000", "conflicts"));
@@ -53,17 +75,33 @@ public sealed class LostRegionTests
         await run.FinishAsync(RegionRun.Unreachable);
     }
 
-    private static string[] KeysOf(int entry) => [string.Create(CultureInfo.InvariantCulture, $"credit/{entry}"), string.Create(CultureInfo.InvariantCulture, $"debit/{entry}")];
+    private static string[] KeysOf(int entry) =>
+        [
+            string.Create(CultureInfo.InvariantCulture, $"credit/{entry}"),
+            string.Create(CultureInfo.InvariantCulture, $"debit/{entry}"),
+        ];
 
     /// <returns>The timestamp after which writes are lost.</returns>
     private static async Task<string> FailOverAsync(RegionRun regions, ClusterNode through)
     {
         var began = regions.Run.History.Now;
-        var preview = await regions.DoAsync(HttpMethod.Post, through, "regions/us/failover", """{"mode":"forced","to":"eu"}""");
+        var preview = await regions.DoAsync(
+            HttpMethod.Post,
+            through,
+            "regions/us/failover",
+            """{"mode":"forced","to":"eu"}"""
+        );
         Assert.True(preview.Json.GetProperty("mayStillServe").GetBoolean());
         var until = preview.Json.GetProperty("acceptLossAfter").GetString()!;
-        var operation = await regions.DoAsync(HttpMethod.Post, through, "regions/us/failover", $$"""{"mode":"forced","to":"eu","acceptLossAfter":"{{until}}"}""");
-        await regions.UntilAsync("eu serves the ledger", async () => (await regions.Calls.SendAsync(HttpMethod.Get, through, $"kv/{Ledger}?limit=1000")).IsDone);
+        var operation = await regions.DoAsync(
+            HttpMethod.Post,
+            through,
+            "regions/us/failover",
+            $$"""{"mode":"forced","to":"eu","acceptLossAfter":"{{until}}"}"""
+        );
+        await regions.UntilAsync("eu serves the ledger", async () =>
+            (await regions.Calls.SendAsync(HttpMethod.Get, through, $"kv/{Ledger}?limit=1000")).IsDone
+        );
         Report.Say($"the forced failover serves after {(regions.Run.History.Now - began).TotalMilliseconds:0} ms");
         await regions.Run.DoneAsync(found => found.Id == operation.Json.GetProperty("id").GetString());
         return until;
@@ -71,7 +109,14 @@ public sealed class LostRegionTests
 
     private static async Task<List<string>> KeysAsync(RegionRun regions, ClusterNode node, string path, string list) =>
         await regions.Calls.SendAsync(HttpMethod.Get, node, path) is { IsDone: true } answer
-            ? [.. answer.Json.GetProperty(list).EnumerateArray().Select(item => item.GetProperty("key").GetString()!).Order(StringComparer.Ordinal)]
+            ?
+            [
+                .. answer
+                    .Json.GetProperty(list)
+                    .EnumerateArray()
+                    .Select(item => item.GetProperty("key").GetString()!)
+                    .Order(StringComparer.Ordinal),
+            ]
             : [];
 
     /// <summary>Each entry is one transaction with a key in each of two ranges.</summary>
@@ -79,8 +124,14 @@ public sealed class LostRegionTests
     {
         foreach (var entry in Enumerable.Range(_committed.Count, entries))
         {
-            var puts = KeysOf(entry).Select(key => $$$"""{"put":{"keyspace":"{{{Ledger}}}","key":"{{{key}}}","value":"1"}}""");
-            var answer = await regions.DoAsync(HttpMethod.Post, node, "transact", $$"""{"writes":[{{string.Join(',', puts)}}]}""");
+            var puts = KeysOf(entry)
+                .Select(key => $$$"""{"put":{"keyspace":"{{{Ledger}}}","key":"{{{key}}}","value":"1"}}""");
+            var answer = await regions.DoAsync(
+                HttpMethod.Post,
+                node,
+                "transact",
+                $$"""{"writes":[{{string.Join(',', puts)}}]}"""
+            );
             _committed[entry] = answer.Json.GetProperty("commitTimestamp").GetString()!;
         }
     }

@@ -9,8 +9,8 @@ using Xunit;
 namespace GrainDb.Faults.Regions;
 
 /// <summary>
-/// Nine processes in three regions, 40 ms apart. The keys of <see cref="FaultCluster.Keyspace"/> have three rules: <see cref="InEu"/>, <see cref="InUs"/> and
-/// <see cref="Everywhere"/>. The clients reach every node without delay.
+/// Nine processes in three regions, 40 ms apart. The keys of <see cref="FaultCluster.Keyspace"/> have three rules:
+/// <see cref="InEu"/>, <see cref="InUs"/> and <see cref="Everywhere"/>. The clients reach every node without delay.
 /// </summary>
 internal sealed class RegionRun : IAsyncDisposable
 {
@@ -52,20 +52,33 @@ internal sealed class RegionRun : IAsyncDisposable
 
     public static NamespaceNetwork NewNetwork()
     {
-        var reason = NamespaceNetwork.WhyNot() ?? (File.Exists("/dev/net/tun") ? null : "delays between regions: no /dev/net/tun");
+        var reason = NamespaceNetwork.WhyNot()
+            ?? (File.Exists("/dev/net/tun") ? null : "delays between regions: no /dev/net/tun");
         Assert.SkipWhen(reason is not null, reason ?? "");
         return NamespaceNetwork.Create(Names.Count * NodesPerRegion, Names.Count, OneWay);
     }
 
-    /// <summary>Starts the nodes, waits until everything is in its place, and starts clients that use all nodes.</summary>
-    public static async Task<RegionRun> StartAsync(NamespaceNetwork network, WorkloadOptions clients, Action<ClusterNode>? prepare = null)
+    /// <summary>
+    /// Starts the nodes, waits until everything is in its place, and starts clients that use all nodes.
+    /// </summary>
+    public static async Task<RegionRun> StartAsync(
+        NamespaceNetwork network,
+        WorkloadOptions clients,
+        Action<ClusterNode>? prepare = null
+    )
     {
         var cluster = await FaultCluster.StartEmptyAsync(Names.Count * NodesPerRegion, network, Prepare, Token);
         try
         {
             using var calls = new EventualCalls(ClientPatience.Unhurried, Token);
-            await UntilAsync(cluster, "the first keyspaces have their replicas", async () => await IsSettledAsync(calls, cluster));
-            await UntilAsync(cluster, "the keyspace is created", async () => (await calls.SendAsync(HttpMethod.Put, cluster.Nodes[0], $"keyspaces/{FaultCluster.Keyspace}", Rules)).IsDone);
+            await UntilAsync(cluster, "the first keyspaces have their replicas", async () =>
+                await IsSettledAsync(calls, cluster)
+            );
+            await UntilAsync(cluster, "the keyspace is created", async () =>
+                (
+                    await calls.SendAsync(HttpMethod.Put, cluster.Nodes[0], $"keyspaces/{FaultCluster.Keyspace}", Rules)
+                ).IsDone
+            );
             return new RegionRun(await FaultRun.StartAsync(cluster, clients, Token), network);
         }
         catch
@@ -86,7 +99,8 @@ internal sealed class RegionRun : IAsyncDisposable
 
     public IReadOnlyList<ClusterNode> Outside(string region) => [.. Cluster.Nodes.Where(node => node.Region != region)];
 
-    public void CutOff(string region) => _network.Wire!.CutOff(Names.Index().Single(known => known.Item == region).Index);
+    public void CutOff(string region) =>
+        _network.Wire!.CutOff(Names.Index().Single(known => known.Item == region).Index);
 
     public void Heal() => _network.Wire!.CutOff(null);
 
@@ -101,26 +115,48 @@ internal sealed class RegionRun : IAsyncDisposable
     /// <summary>Creates a keyspace, and waits until all nodes know it: one that is cut off cannot look it up.</summary>
     public async Task CreateAsync(string keyspace, string configuration, string route = "kv")
     {
-        await UntilAsync($"{keyspace} is created", async () => (await Calls.SendAsync(HttpMethod.Put, Cluster.Nodes[0], $"keyspaces/{keyspace}", configuration)).IsDone);
+        await UntilAsync($"{keyspace} is created", async () =>
+            (await Calls.SendAsync(HttpMethod.Put, Cluster.Nodes[0], $"keyspaces/{keyspace}", configuration)).IsDone
+        );
         foreach (var node in Cluster.Nodes)
-            await UntilAsync($"{node.Name} knows {keyspace}", async () => (await Calls.SendAsync(HttpMethod.Get, node, $"{route}/{keyspace}/never")).Status == (int)HttpStatusCode.NotFound);
+            await UntilAsync($"{node.Name} knows {keyspace}", async () =>
+                (await Calls.SendAsync(HttpMethod.Get, node, $"{route}/{keyspace}/never")).Status
+                == (int)HttpStatusCode.NotFound
+            );
     }
 
     /// <summary>Waits until a node serves a key from a replica in its own region.</summary>
-    public Task ReadsAtHomeAsync(ClusterNode node, string path) => UntilAsync($"{node.Name} reads {path} in its region", async () =>
-    {
-        using var answer = await Cluster.Http.GetAsync(new Uri($"{node.Url}/v1/kv/{path}?consistency=eventual"), Token);
-        return answer.IsSuccessStatusCode && answer.Headers.GetValues("GrainDb-Served-By").Single().StartsWith($"region={node.Region},", StringComparison.Ordinal);
-    });
+    public Task ReadsAtHomeAsync(ClusterNode node, string path) =>
+        UntilAsync($"{node.Name} reads {path} in its region", async () =>
+        {
+            using var answer = await Cluster.Http.GetAsync(
+                new Uri($"{node.Url}/v1/kv/{path}?consistency=eventual"),
+                Token
+            );
+            return answer.IsSuccessStatusCode
+                && answer
+                    .Headers.GetValues("GrainDb-Served-By")
+                    .Single()
+                    .StartsWith($"region={node.Region},", StringComparison.Ordinal);
+        });
 
-    /// <summary>The node that leads a key of <see cref="FaultCluster.Keyspace"/>, as soon as one in the region does.</summary>
+    /// <summary>
+    /// The node that leads a key of <see cref="FaultCluster.Keyspace"/>, as soon as one in the region does.
+    /// </summary>
     public async Task<ClusterNode> LeaderAsync(string key, string region)
     {
         ClusterNode? leader = null;
         await UntilAsync($"{key} is led in {region}", async () =>
         {
-            var found = await Calls.SendAsync(HttpMethod.Get, Cluster.Nodes[0], $"ring/locate?keyspace={FaultCluster.Keyspace}&key={key}");
-            leader = found.IsDone && found.Json.TryGetProperty("leader", out var name) ? In(region).FirstOrDefault(node => node.Name == name.GetString()) : null;
+            var found = await Calls.SendAsync(
+                HttpMethod.Get,
+                Cluster.Nodes[0],
+                $"ring/locate?keyspace={FaultCluster.Keyspace}&key={key}"
+            );
+            leader =
+                found.IsDone && found.Json.TryGetProperty("leader", out var name)
+                    ? In(region).FirstOrDefault(node => node.Name == name.GetString())
+                    : null;
             return leader is not null;
         });
         return leader!;
@@ -145,17 +181,36 @@ internal sealed class RegionRun : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether all nodes have joined, every region can be lost, and no range has too few replicas or moves.</summary>
+    /// <summary>
+    /// Whether all nodes have joined, every region can be lost, and no range has too few replicas or moves.
+    /// </summary>
     private static async Task<bool> IsSettledAsync(EventualCalls calls, FaultCluster cluster) =>
-        await AllAsync(calls, cluster, "regions", region => region.GetProperty("canFailOver").GetBoolean() && region.GetProperty("nodes").GetArrayLength() == NodesPerRegion) == Names.Count
-        && await AllAsync(calls, cluster, "ranges", range => range.GetProperty("replicas").EnumerateArray().Count(IsVoter) == FaultCluster.ReplicationFactor) is not null
-        && await AllAsync(calls, cluster, "operations", operation => operation.GetProperty("state").GetString() != "running") is not null;
+        await AllAsync(calls, cluster, "regions", region =>
+            region.GetProperty("canFailOver").GetBoolean()
+            && region.GetProperty("nodes").GetArrayLength() == NodesPerRegion
+        ) == Names.Count
+        && await AllAsync(calls, cluster, "ranges", range =>
+            range.GetProperty("replicas").EnumerateArray().Count(IsVoter) == FaultCluster.ReplicationFactor
+        )
+            is not null
+        && await AllAsync(calls, cluster, "operations", operation =>
+            operation.GetProperty("state").GetString() != "running"
+        )
+            is not null;
 
-    private static bool IsVoter(JsonElement replica) => !replica.TryGetProperty("role", out var role) || role.GetString() != "reader";
+    private static bool IsVoter(JsonElement replica) =>
+        !replica.TryGetProperty("role", out var role) || role.GetString() != "reader";
 
     /// <returns>The length of a list; null unless all its items are right.</returns>
-    private static async Task<int?> AllAsync(EventualCalls calls, FaultCluster cluster, string list, Func<JsonElement, bool> isRight) =>
-        await calls.SendAsync(HttpMethod.Get, cluster.Nodes[0], list) is { IsDone: true } answer && answer.Json.GetProperty(list) is var items && items.EnumerateArray().All(isRight)
+    private static async Task<int?> AllAsync(
+        EventualCalls calls,
+        FaultCluster cluster,
+        string list,
+        Func<JsonElement, bool> isRight
+    ) =>
+        await calls.SendAsync(HttpMethod.Get, cluster.Nodes[0], list) is { IsDone: true } answer
+        && answer.Json.GetProperty(list) is var items
+        && items.EnumerateArray().All(isRight)
             ? items.GetArrayLength()
             : null;
 }

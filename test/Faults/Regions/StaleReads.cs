@@ -7,7 +7,10 @@ using Xunit;
 
 namespace GrainDb.Faults.Regions;
 
-/// <summary>Bounded reads of the keys that a <see cref="Workload"/> writes. Each answer says how old it may be, and the history must agree.</summary>
+/// <summary>
+/// Bounded reads of the keys that a <see cref="Workload"/> writes. Each answer says how old it may be, and the history
+/// must agree.
+/// </summary>
 internal sealed class StaleReads : IAsyncDisposable
 {
     private const int MaxStalenessMs = 5000;
@@ -28,24 +31,43 @@ internal sealed class StaleReads : IAsyncDisposable
     /// <summary>How many reads a replica in the reader's own region has served.</summary>
     public int ServedNearby => _reads.Count(read => read.IsNearby);
 
-    /// <summary>No answer lacks a write that was acknowledged longer ago than its staleness, and none has a version that nobody wrote.</summary>
+    /// <summary>
+    /// No answer lacks a write that was acknowledged longer ago than its staleness, and none has a version that nobody
+    /// wrote.
+    /// </summary>
     public async Task AssertAsync()
     {
         await _stop.CancelAsync();
         await _reading;
-        var writes = _history.Operations.Where(operation => operation.IsWrite).ToLookup(write => write.Key, StringComparer.Ordinal);
+        var writes = _history
+            .Operations.Where(operation => operation.IsWrite)
+            .ToLookup(write => write.Key, StringComparer.Ordinal);
         foreach (var read in _reads)
         {
-            var missed = writes[read.Key].FirstOrDefault(write =>
-                write.Outcome == OperationOutcome.Applied && string.CompareOrdinal(write.Version, read.Version) > 0 && write.Returned < read.Invoked - read.Staleness);
+            var missed = writes[read.Key]
+                .FirstOrDefault(write =>
+                    write.Outcome == OperationOutcome.Applied
+                    && string.CompareOrdinal(write.Version, read.Version) > 0
+                    && write.Returned < read.Invoked - read.Staleness
+                );
             Assert.True(missed is null, $"{read} lacks {missed}");
             Assert.True(read.Staleness.TotalMilliseconds <= MaxStalenessMs, $"{read} is older than was asked for");
             var writer = writes[read.Key].FirstOrDefault(write => write.Written == read.Found);
-            Assert.True(read.Found is null || writer?.Outcome is OperationOutcome.Applied or OperationOutcome.Unknown, $"nobody wrote {read}");
+            Assert.True(
+                read.Found is null || writer?.Outcome is OperationOutcome.Applied or OperationOutcome.Unknown,
+                $"nobody wrote {read}"
+            );
         }
 
-        var nearby = _reads.Where(read => read.IsNearby).Select(read => read.Staleness.TotalMilliseconds).Order().ToList();
-        Report.Say($"{_reads.Count} bounded reads, {nearby.Count} from the own region; these were at most {nearby[nearby.Count / 2]:0} ms old at the median, {nearby[^1]:0} ms at worst");
+        var nearby = _reads
+            .Where(read => read.IsNearby)
+            .Select(read => read.Staleness.TotalMilliseconds)
+            .Order()
+            .ToList();
+        Report.Say(
+            $"{_reads.Count} bounded reads, {nearby.Count} from the own region; "
+                + $"these were at most {nearby[nearby.Count / 2]:0} ms old at the median, {nearby[^1]:0} ms at worst"
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -61,7 +83,10 @@ internal sealed class StaleReads : IAsyncDisposable
         for (var count = 0; !_stop.IsCancellationRequested; count++)
         {
             var (key, invoked) = (keys.KeyAt(_history.Now, prefix, count % keys.KeysPerRange), _history.Now);
-            using var request = new HttpRequestMessage(HttpMethod.Get, $"{node.Url}/v1/kv/{FaultCluster.Keyspace}/{key}");
+            using var request = new HttpRequestMessage(
+                HttpMethod.Get,
+                $"{node.Url}/v1/kv/{FaultCluster.Keyspace}/{key}"
+            );
             request.Headers.Add("GrainDb-Consistency", $"bounded;max-staleness-ms={MaxStalenessMs}");
             try
             {
@@ -79,13 +104,32 @@ internal sealed class StaleReads : IAsyncDisposable
     }
 
     /// <summary>An answer that names no staleness must be the newest.</summary>
-    private static async Task<Read> ToReadAsync(ClusterNode node, string key, TimeSpan invoked, HttpResponseMessage answer) => new(
-        key,
-        invoked,
-        answer.IsSuccessStatusCode ? answer.Headers.ETag!.Tag.Trim('"') : null,
-        answer.IsSuccessStatusCode ? WrittenValue.NameOf(await answer.Content.ReadAsStringAsync()) : null,
-        TimeSpan.FromMilliseconds(answer.Headers.TryGetValues("GrainDb-Staleness-Ms", out var staleness) ? double.Parse(staleness.Single(), CultureInfo.InvariantCulture) : 0),
-        answer.Headers.TryGetValues("GrainDb-Served-By", out var served) && served.Single().StartsWith($"region={node.Region},", StringComparison.Ordinal));
+    private static async Task<Read> ToReadAsync(
+        ClusterNode node,
+        string key,
+        TimeSpan invoked,
+        HttpResponseMessage answer
+    ) =>
+        new(
+            key,
+            invoked,
+            answer.IsSuccessStatusCode ? answer.Headers.ETag!.Tag.Trim('"') : null,
+            answer.IsSuccessStatusCode ? WrittenValue.NameOf(await answer.Content.ReadAsStringAsync()) : null,
+            TimeSpan.FromMilliseconds(
+                answer.Headers.TryGetValues("GrainDb-Staleness-Ms", out var staleness)
+                    ? double.Parse(staleness.Single(), CultureInfo.InvariantCulture)
+                    : 0
+            ),
+            answer.Headers.TryGetValues("GrainDb-Served-By", out var served)
+                && served.Single().StartsWith($"region={node.Region},", StringComparison.Ordinal)
+        );
 
-    private sealed record Read(string Key, TimeSpan Invoked, string? Version, string? Found, TimeSpan Staleness, bool IsNearby);
+    private sealed record Read(
+        string Key,
+        TimeSpan Invoked,
+        string? Version,
+        string? Found,
+        TimeSpan Staleness,
+        bool IsNearby
+    );
 }

@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace GrainDb.Faults.Sagas;
 
 /// <summary>
-/// A payment service outside of the database, which keeps the participant protocol by the idempotency keys of its calls: one effect of each, and no charge
-/// after its refund. Its refunds fail while a test says so.
+/// A payment service outside of the database, which keeps the participant protocol by the idempotency keys of its
+/// calls: one effect of each, and no charge after its refund. Its refunds fail while a test says so.
 /// </summary>
 internal sealed class Bank : IAsyncDisposable
 {
@@ -51,12 +51,13 @@ internal sealed class Bank : IAsyncDisposable
     }
 
     /// <summary>What nodes need to know to call it.</summary>
-    public IReadOnlyDictionary<string, string> Settings => new Dictionary<string, string>
-    {
-        ["GrainDb__SagaTargets__0"] = new Uri(Url).GetLeftPart(UriPartial.Authority),
-        [$"GrainDb__SagaServices__{ServiceName}__Url"] = Url,
-        [$"GrainDb__SagaServices__{ServiceName}__Actions__charge"] = "refund",
-    };
+    public IReadOnlyDictionary<string, string> Settings =>
+        new Dictionary<string, string>
+        {
+            ["GrainDb__SagaTargets__0"] = new Uri(Url).GetLeftPart(UriPartial.Authority),
+            [$"GrainDb__SagaServices__{ServiceName}__Url"] = Url,
+            [$"GrainDb__SagaServices__{ServiceName}__Actions__charge"] = "refund",
+        };
 
     /// <summary>Calls of refunds that arrived.</summary>
     public int RefundCalls => Volatile.Read(ref _refundCalls);
@@ -97,7 +98,8 @@ internal sealed class Bank : IAsyncDisposable
             }
             catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
             {
-                await Task.WhenAll(calls).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // nodes that were killed do not wait for answers
+                // Nodes that were killed do not wait for answers.
+                await Task.WhenAll(calls).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return;
             }
         }
@@ -107,9 +109,13 @@ internal sealed class Bank : IAsyncDisposable
     {
         using var call = await JsonDocument.ParseAsync(context.Request.InputStream);
         var key = context.Request.Headers["Idempotency-Key"]!;
-        var (status, answer) = call.RootElement.GetProperty("action").GetString() == "refund"
-            ? await RefundAsync(key[..key.LastIndexOf('/')])
-            : Charge(key[..key.LastIndexOf('/')], call.RootElement.GetProperty("input").GetProperty("amount").GetString()!);
+        var (status, answer) =
+            call.RootElement.GetProperty("action").GetString() == "refund"
+                ? await RefundAsync(key[..key.LastIndexOf('/')])
+                : Charge(
+                    key[..key.LastIndexOf('/')],
+                    call.RootElement.GetProperty("input").GetProperty("amount").GetString()!
+                );
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/json";
         await JsonSerializer.SerializeAsync(context.Response.OutputStream, answer);
@@ -122,7 +128,10 @@ internal sealed class Bank : IAsyncDisposable
         {
             if (_refunds.Contains(step))
                 return (409, new { detail = "it was refunded before" });
-            _charges.TryAdd(step, long.Parse(amount.Replace(".", "", StringComparison.Ordinal), CultureInfo.InvariantCulture));
+            _charges.TryAdd(
+                step,
+                long.Parse(amount.Replace(".", "", StringComparison.Ordinal), CultureInfo.InvariantCulture)
+            );
             return (200, new { charged = amount });
         }
     }

@@ -23,15 +23,30 @@ public sealed class CountersUnderKillsTests
     public async Task Increments_of_32_clients_count_exactly_once_through_kills()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var cluster = await FaultCluster.StartAsync(FaultRun.Nodes, new LoopbackNetwork(), null, cancellationToken);
+        await using var cluster = await FaultCluster.StartAsync(
+            FaultRun.Nodes,
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
         using var calls = new EventualCalls(ClientPatience.Default, cancellationToken);
         using var unhurried = new EventualCalls(ClientPatience.Unhurried, cancellationToken);
         await unhurried.CreateAsync(cluster.Nodes[0], Keyspace, "crdt:counter");
         var clock = Stopwatch.StartNew();
         await using var load = new CountingLoad(
-            calls, cluster.Nodes, [.. Enumerable.Range(0, Counters).Select(number => $"crdt/{Keyspace}/c{number}")], Clients, FaultRun.Duration is null ? int.MaxValue : Many, cancellationToken);
+            calls,
+            cluster.Nodes,
+            [.. Enumerable.Range(0, Counters).Select(number => $"crdt/{Keyspace}/c{number}")],
+            Clients,
+            FaultRun.Duration is null ? int.MaxValue : Many,
+            cancellationToken
+        );
 
-        for (var kills = 0; FaultRun.Duration is { } duration ? clock.Elapsed < duration && !load.IsDone : kills < 2; kills++)
+        for (
+            var kills = 0;
+            FaultRun.Duration is { } duration ? clock.Elapsed < duration && !load.IsDone : kills < 2;
+            kills++
+        )
         {
             await Task.Delay(Between, cancellationToken); // the load itself is the time that passes here
             await KillAsync(cluster, cluster.Nodes[kills % FaultRun.Nodes], load, cancellationToken);
@@ -40,12 +55,20 @@ public sealed class CountersUnderKillsTests
         await load.StopAsync();
         var took = clock.Elapsed;
         var sum = await load.SumAsync();
-        Report.Say($"{load.Summary}; {load.Acknowledged / took.TotalSeconds:0}/s in {took.TotalSeconds:0} s; {Counters} counters hold {sum}");
+        Report.Say(
+            $"{load.Summary}; {load.Acknowledged / took.TotalSeconds:0}/s in {took.TotalSeconds:0} s; "
+                + $"{Counters} counters hold {sum}"
+        );
         Assert.Equal(load.Acknowledged, sum);
     }
 
     /// <summary>Kills a node and starts it again; every client counts on after it is back.</summary>
-    private static async Task KillAsync(FaultCluster cluster, ClusterNode victim, CountingLoad load, CancellationToken cancellationToken)
+    private static async Task KillAsync(
+        FaultCluster cluster,
+        ClusterNode victim,
+        CountingLoad load,
+        CancellationToken cancellationToken
+    )
     {
         var fault = Stopwatch.StartNew();
         await victim.KillAsync(cancellationToken);
@@ -54,7 +77,9 @@ public sealed class CountersUnderKillsTests
         await cluster.ReadyAsync(cancellationToken);
         var ready = fault.Elapsed;
         await load.EveryClientCountsAsync(times: 2);
-        Report.Say($"{victim.Name} killed: ready again after {ready.TotalMilliseconds:0} ms, all clients count {(fault.Elapsed - ready).TotalMilliseconds:0} "
-            + $"ms later; {load.Acknowledged} acknowledged so far");
+        Report.Say(
+            $"{victim.Name} killed: ready again after {ready.TotalMilliseconds:0} ms, all clients count "
+                + $"{(fault.Elapsed - ready).TotalMilliseconds:0} ms later; {load.Acknowledged} acknowledged so far"
+        );
     }
 }

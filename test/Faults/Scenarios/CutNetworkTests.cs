@@ -15,13 +15,19 @@ public sealed class CutNetworkTests
     /// <summary>Over which throughput is measured.</summary>
     private static readonly TimeSpan Window = Promised.IsMeasured ? TimeSpan.FromSeconds(3) : TimeSpan.Zero;
 
-    private static readonly WorkloadOptions Busy = new() { Clients = 16, LongestPause = TimeSpan.Zero, KeyTurn = TimeSpan.FromSeconds(1) };
+    private static readonly WorkloadOptions Busy = new()
+    {
+        Clients = 16,
+        LongestPause = TimeSpan.Zero,
+        KeyTurn = TimeSpan.FromSeconds(1),
+    };
 
     /// <summary>Clients that go on asking the node that was cut off.</summary>
     private static readonly WorkloadOptions Faithful = new() { Clients = 8, FirstClient = Busy.Clients };
 
     [LongFact]
-    public Task A_leader_that_is_cut_off_accepts_nothing_and_catches_up_when_it_returns() => IsolateAsync(isLeader: true);
+    public Task A_leader_that_is_cut_off_accepts_nothing_and_catches_up_when_it_returns() =>
+        IsolateAsync(isLeader: true);
 
     [LongFact]
     public Task Another_node_that_is_cut_off_accepts_nothing_and_catches_up_when_it_returns()
@@ -37,9 +43,15 @@ public sealed class CutNetworkTests
         await using var run = await FaultRun.StartAsync(new WorkloadOptions(), network, null, cancellationToken);
         foreach (var _ in run.Rounds(few: 1))
         {
-            await DisturbAsync("two nodes cut off from each other, not from the third", (leader, others) => network.Cut(leader, others[0]));
-            await DisturbAsync("a follower does not hear the leader", (leader, others) => network.Deafen(others[0], leader));
-            await DisturbAsync("the leader does not hear a follower", (leader, others) => network.Deafen(leader, others[0]));
+            await DisturbAsync("two nodes cut off from each other, not from the third", (leader, others) =>
+                network.Cut(leader, others[0])
+            );
+            await DisturbAsync("a follower does not hear the leader", (leader, others) =>
+                network.Deafen(others[0], leader)
+            );
+            await DisturbAsync("the leader does not hear a follower", (leader, others) =>
+                network.Deafen(leader, others[0])
+            );
             await DisturbAsync("the leader hears nobody", (leader, others) =>
             {
                 network.Deafen(leader, others[0]);
@@ -93,7 +105,10 @@ public sealed class CutNetworkTests
             await run.WholeAgainAsync($"{victim.Name} returned");
             var (rateBefore, rateAfter) = (run.Rate(before, healed), run.Rate(healed, after));
             Report.Say($"{what}: {rateBefore:0}/s while it was away, {rateAfter:0}/s when it returned");
-            Promised.That(rateAfter >= KeptThroughput * rateBefore, $"{rateAfter:0}/s after its return is less than {KeptThroughput:P0} of {rateBefore:0}/s");
+            Promised.That(
+                rateAfter >= KeptThroughput * rateBefore,
+                $"{rateAfter:0}/s after its return is less than {KeptThroughput:P0} of {rateBefore:0}/s"
+            );
         }
 
         await run.FinishAsync();
@@ -106,14 +121,21 @@ public sealed class CutNetworkTests
         return NamespaceNetwork.Create(FaultRun.Nodes);
     }
 
-    /// <summary>From the moment that its leases have run out, a node that reaches no other neither writes nor reads for anybody.</summary>
+    /// <summary>
+    /// From the moment that its leases have run out, a node that reaches no other neither writes nor reads for anybody.
+    /// </summary>
     private static void AcceptedNothing(FaultRun run, ClusterNode victim, TimeSpan from, TimeSpan to)
     {
         var there = AskedAt(run, victim, from).Where(operation => operation.Returned < to).ToList();
-        var served = there.Where(operation => operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed).ToList();
+        var served = there
+            .Where(operation => operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed)
+            .ToList();
         Report.Say($"{there.Count} requests at {victim.Name} while it was cut off, {served.Count} served");
         Assert.NotEmpty(there);
-        Assert.True(served.Count == 0, $"{victim.Name} was cut off and served {served.Count} requests:\n{string.Join('\n', served.Take(10))}");
+        Assert.True(
+            served.Count == 0,
+            $"{victim.Name} was cut off and served {served.Count} requests:\n{string.Join('\n', served.Take(10))}"
+        );
     }
 
     private static IEnumerable<Operation> AskedAt(FaultRun run, ClusterNode node, TimeSpan from) =>

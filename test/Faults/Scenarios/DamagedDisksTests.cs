@@ -9,15 +9,17 @@ public sealed class DamagedDisksTests
     private static readonly TimeSpan WithoutIt = TimeSpan.FromSeconds(1);
 
     [LongFact]
-    public Task A_data_directory_that_is_gone_is_built_again() => DamageAsync("data directory wiped", node => node.LoseData());
+    public Task A_data_directory_that_is_gone_is_built_again() =>
+        DamageAsync("data directory wiped", node => node.LoseData());
 
     [LongFact]
-    public Task Flipped_bits_in_every_log_of_a_node_are_repaired_from_the_others() => DamageAsync("logs damaged", node =>
-    {
-        var damaged = LogDamage.FlipBits(node);
-        Report.Say($"{damaged.Count} logs damaged");
-        Assert.True(damaged.Count >= FaultCluster.Ranges, $"only {damaged.Count} logs to damage");
-    });
+    public Task Flipped_bits_in_every_log_of_a_node_are_repaired_from_the_others() =>
+        DamageAsync("logs damaged", node =>
+        {
+            var damaged = LogDamage.FlipBits(node);
+            Report.Say($"{damaged.Count} logs damaged");
+            Assert.True(damaged.Count >= FaultCluster.Ranges, $"only {damaged.Count} logs to damage");
+        });
 
     private static async Task DamageAsync(string what, Action<ClusterNode> damage)
     {

@@ -11,7 +11,9 @@ internal sealed class FaultRun : IAsyncDisposable
 {
     public const int Nodes = 3;
 
-    /// <summary>Promised: writes again in every range after a fault, whether it ended a process or made it silent.</summary>
+    /// <summary>
+    /// Promised: writes again in every range after a fault, whether it ended a process or made it silent.
+    /// </summary>
     private static readonly TimeSpan WritesAgainWithin = TimeSpan.FromSeconds(3);
 
     /// <summary>Promised: a replica that was away, or was lost, is whole again. The scenarios write little.</summary>
@@ -48,19 +50,38 @@ internal sealed class FaultRun : IAsyncDisposable
     public Workload Workload { get; }
 
     /// <summary>How long a scenario that repeats itself goes on; null for a few rounds.</summary>
-    public static TimeSpan? Duration => Environment.GetEnvironmentVariable("GRAINDB_FAULTS_SECONDS") is { Length: > 0 } text
-        ? TimeSpan.FromSeconds(int.Parse(text, CultureInfo.InvariantCulture))
-        : null;
+    public static TimeSpan? Duration =>
+        Environment.GetEnvironmentVariable("GRAINDB_FAULTS_SECONDS") is { Length: > 0 } text
+            ? TimeSpan.FromSeconds(int.Parse(text, CultureInfo.InvariantCulture))
+            : null;
 
     /// <summary>Starts a cluster and its clients, and lets them run warm.</summary>
-    public static async Task<FaultRun> StartAsync(WorkloadOptions options, INodeNetwork network, Action<ClusterNode>? prepare, CancellationToken cancellationToken) =>
-        await StartAsync(await FaultCluster.StartAsync(Nodes, network, prepare, cancellationToken), options, cancellationToken);
+    public static async Task<FaultRun> StartAsync(
+        WorkloadOptions options,
+        INodeNetwork network,
+        Action<ClusterNode>? prepare,
+        CancellationToken cancellationToken
+    ) =>
+        await StartAsync(
+            await FaultCluster.StartAsync(Nodes, network, prepare, cancellationToken),
+            options,
+            cancellationToken
+        );
 
     /// <summary>The same on a cluster that runs. It belongs to the run from here on.</summary>
-    public static async Task<FaultRun> StartAsync(FaultCluster cluster, WorkloadOptions options, CancellationToken cancellationToken)
+    public static async Task<FaultRun> StartAsync(
+        FaultCluster cluster,
+        WorkloadOptions options,
+        CancellationToken cancellationToken
+    )
     {
         var history = new History();
-        var run = new FaultRun(cluster, history, Workload.Start(cluster.Nodes, history, options, cancellationToken), cancellationToken);
+        var run = new FaultRun(
+            cluster,
+            history,
+            Workload.Start(cluster.Nodes, history, options, cancellationToken),
+            cancellationToken
+        );
         while (history.Operations.Count < WarmOperations || history.Now < WarmTime)
             await Task.Delay(50, cancellationToken); // the load itself is the time that passes here
         return run;
@@ -69,7 +90,9 @@ internal sealed class FaultRun : IAsyncDisposable
     public static Task<FaultRun> StartAsync(CancellationToken cancellationToken) =>
         StartAsync(new WorkloadOptions(), new LoopbackNetwork(), null, cancellationToken);
 
-    /// <summary>The rounds of a scenario that repeats itself: this many, or as many as the time allows that was asked for.</summary>
+    /// <summary>
+    /// The rounds of a scenario that repeats itself: this many, or as many as the time allows that was asked for.
+    /// </summary>
     public IEnumerable<int> Rounds(int few)
     {
         for (var round = 1; Duration is { } duration ? History.Now < duration : round <= few; round++)
@@ -79,23 +102,43 @@ internal sealed class FaultRun : IAsyncDisposable
     /// <summary>Lets the load go on.</summary>
     public Task LoadAsync(TimeSpan time) => Task.Delay(time, _cancellationToken);
 
-    /// <summary>Waits until every range takes writes after a fault; says when. What is promised leaves out the time that the machine stood still.</summary>
-    public async Task WritesAgainAsync(string what, TimeSpan fault, IReadOnlyList<ClusterNode> through, TimeSpan? within = null, IReadOnlyList<string>? prefixes = null)
+    /// <summary>
+    /// Waits until every range takes writes after a fault; says when. What is promised leaves out the time that the
+    /// machine stood still.
+    /// </summary>
+    public async Task WritesAgainAsync(
+        string what,
+        TimeSpan fault,
+        IReadOnlyList<ClusterNode> through,
+        TimeSpan? within = null,
+        IReadOnlyList<string>? prefixes = null
+    )
     {
-        var again = await new WriteProbe(through, History, prefixes).MeasureAsync(fault, Hanging.Limit, _cancellationToken);
-        Assert.True(again is not null, $"{what}: after {Hanging.Limit.TotalSeconds} s some range still takes no writes");
+        var again = await new WriteProbe(through, History, prefixes).MeasureAsync(
+            fault,
+            Hanging.Limit,
+            _cancellationToken
+        );
+        Assert.True(
+            again is not null,
+            $"{what}: after {Hanging.Limit.TotalSeconds} s some range still takes no writes"
+        );
         var stalled = _stalls.Between(fault, fault + again.Value);
         Report.Say($"{what}: writes again after {again.Value.TotalMilliseconds:0} ms{AndStalled(stalled)}");
         Promised.Within((within ?? WritesAgainWithin) + stalled, again.Value, $"{what}: writing again");
     }
 
-    /// <summary>Waits until all nodes run, and all replicas of all ranges are there and up to date; says when.</summary>
+    /// <summary>
+    /// Waits until all nodes run, and all replicas of all ranges are there and up to date; says when.
+    /// </summary>
     public async Task WholeAgainAsync(string what, TimeSpan? within = null)
     {
         var since = History.Now;
         var missing = await Cluster.WholeAsync(_cancellationToken);
         var took = History.Now - since;
-        Report.Say($"{what}: all replicas up to date after {took.TotalMilliseconds:0} ms{AndStalled(StalledSince(since))}");
+        Report.Say(
+            $"{what}: all replicas up to date after {took.TotalMilliseconds:0} ms{AndStalled(StalledSince(since))}"
+        );
         Assert.True(missing is null, $"{what}: after {took.TotalSeconds:0} s still not up to date: {missing}");
         Promised.Within((within ?? WholeAgainWithin) + StalledSince(since), took, $"{what}: being whole again");
     }
@@ -104,9 +147,15 @@ internal sealed class FaultRun : IAsyncDisposable
     public async Task<OperationSight> DoneAsync(Func<OperationSight, bool> which)
     {
         var since = History.Now;
-        var done = await Cluster.FindOperationAsync(operation => which(operation) && operation.State == "done", _cancellationToken);
+        var done = await Cluster.FindOperationAsync(
+            operation => which(operation) && operation.State == "done",
+            _cancellationToken
+        );
         Assert.True(done is not null, "the ranges do not arrive");
-        Report.Say($"{done.Kind}: {done.Moves.Count} ranges moved in {(History.Now - since).TotalMilliseconds:0} ms, with {done.MovedBytes} bytes of {done.ForecastBytes} forecast");
+        Report.Say(
+            $"{done.Kind}: {done.Moves.Count} ranges moved in {(History.Now - since).TotalMilliseconds:0} ms, "
+                + $"with {done.MovedBytes} bytes of {done.ForecastBytes} forecast"
+        );
         return done;
     }
 
@@ -126,13 +175,17 @@ internal sealed class FaultRun : IAsyncDisposable
 
     public TimeSpan StalledBetween(TimeSpan from, TimeSpan to) => _stalls.Between(from, to);
 
-    /// <summary>Acknowledged operations per second of a window, without the time that the machine stood still.</summary>
+    /// <summary>
+    /// Acknowledged operations per second of a window, without the time that the machine stood still.
+    /// </summary>
     public double Rate(TimeSpan from, TimeSpan to) => Rate(from, to, _ => true);
 
     /// <summary>The same of those operations that are asked for.</summary>
-    public double Rate(TimeSpan from, TimeSpan to, Func<Operation, bool> which) => History.Count(from, to, which) / (to - from - _stalls.Between(from, to)).TotalSeconds;
+    public double Rate(TimeSpan from, TimeSpan to, Func<Operation, bool> which) =>
+        History.Count(from, to, which) / (to - from - _stalls.Between(from, to)).TotalSeconds;
 
-    private static string AndStalled(TimeSpan stalled) => stalled < WorthTelling ? "" : $", {stalled.TotalMilliseconds:0} ms of them the machine stood still";
+    private static string AndStalled(TimeSpan stalled) =>
+        stalled < WorthTelling ? "" : $", {stalled.TotalMilliseconds:0} ms of them the machine stood still";
 
     /// <summary>Ends the load and holds everything that was recorded against what is there.</summary>
     public async Task FinishAsync(params IReadOnlyCollection<string> alsoExpected)
@@ -142,13 +195,20 @@ internal sealed class FaultRun : IAsyncDisposable
         _isFinished = true;
     }
 
-    /// <summary>The same, and no request failed. A refused connection is no request: the client asks the next node, as a load balancer does.</summary>
+    /// <summary>
+    /// The same, and no request failed. A refused connection is no request: the client asks the next node, as a load
+    /// balancer does.
+    /// </summary>
     public async Task FinishWithoutFailedRequestAsync(Func<Operation, bool>? isExcused = null)
     {
         await Workload.StopAsync();
-        var failed = History.Operations
-            .Where(operation => operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown && operation.Answer != KeyClient.NotConnected)
-            .Where(operation => isExcused?.Invoke(operation) != true).ToList();
+        var failed = History
+            .Operations.Where(operation =>
+                operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown
+                && operation.Answer != KeyClient.NotConnected
+            )
+            .Where(operation => isExcused?.Invoke(operation) != true)
+            .ToList();
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests:\n{string.Join('\n', failed.Take(20))}");
         await FinishAsync();
     }
@@ -170,8 +230,8 @@ internal sealed class FaultRun : IAsyncDisposable
     }
 
     /// <summary>
-    /// A scenario that failed shows what its nodes had to say. Orleans complains at length about every call to a node that is gone; the whole
-    /// logs go to a directory when one is named.
+    /// A scenario that failed shows what its nodes had to say. Orleans complains at length about every call to a node
+    /// that is gone; the whole logs go to a directory when one is named.
     /// </summary>
     public static void TellLogs(FaultCluster cluster)
     {
@@ -179,9 +239,18 @@ internal sealed class FaultRun : IAsyncDisposable
         foreach (var node in cluster.Nodes)
         {
             var log = node.Log;
-            var lines = log.TrimEnd('\n').Split('\n').Where(line => !line.Contains(" warn: Orleans.", StringComparison.Ordinal) && !line.Contains(" fail: Orleans.", StringComparison.Ordinal))
-                .Select(line => line.Length <= LogLineLength ? line : line[..LogLineLength]).ToList();
-            Report.Say($"---- {node.Name}, {(node.IsRunning ? "running" : "not running")}, the last of {lines.Count} lines:\n{string.Join('\n', lines.TakeLast(LogLines))}");
+            var lines = log.TrimEnd('\n')
+                .Split('\n')
+                .Where(line =>
+                    !line.Contains(" warn: Orleans.", StringComparison.Ordinal)
+                    && !line.Contains(" fail: Orleans.", StringComparison.Ordinal)
+                )
+                .Select(line => line.Length <= LogLineLength ? line : line[..LogLineLength])
+                .ToList();
+            Report.Say(
+                $"---- {node.Name}, {(node.IsRunning ? "running" : "not running")}, the last of {lines.Count} lines:\n"
+                    + $"{string.Join('\n', lines.TakeLast(LogLines))}"
+            );
         }
     }
 
@@ -191,6 +260,9 @@ internal sealed class FaultRun : IAsyncDisposable
             return;
         Directory.CreateDirectory(directory);
         foreach (var node in cluster.Nodes)
-            File.WriteAllText(Path.Combine(directory, $"{TestContext.Current.TestMethod?.MethodName}.{node.Name}.log"), node.Log);
+            File.WriteAllText(
+                Path.Combine(directory, $"{TestContext.Current.TestMethod?.MethodName}.{node.Name}.log"),
+                node.Log
+            );
     }
 }

@@ -24,7 +24,11 @@ public sealed class FullDiskTests
         var reason = SmallDisk.WhyNot();
         Assert.SkipWhen(reason is not null, reason ?? "");
         await using var run = await FaultRun.StartAsync(
-            new WorkloadOptions { ValueBytes = ValueBytes }, new LoopbackNetwork(), node => node.MountDisk(Megabytes), cancellationToken);
+            new WorkloadOptions { ValueBytes = ValueBytes },
+            new LoopbackNetwork(),
+            node => node.MountDisk(Megabytes),
+            cancellationToken
+        );
         foreach (var _ in run.Rounds(few: 1))
         {
             var leader = await run.Cluster.LeaderAsync(cancellationToken);
@@ -33,7 +37,10 @@ public sealed class FullDiskTests
                 var what = $"disk of {victim.Name}{(victim == leader ? " (leader)" : "")} full";
                 var fault = run.History.Now;
                 victim.Disk!.Fill();
-                Assert.True(await run.Cluster.SeesAsync(victim, "readOnly", cancellationToken), $"{what}: no replica says so");
+                Assert.True(
+                    await run.Cluster.SeesAsync(victim, "readOnly", cancellationToken),
+                    $"{what}: no replica says so"
+                );
                 Report.Say($"{what}: noticed after {(run.History.Now - fault).TotalMilliseconds:0} ms");
                 await run.WritesAgainAsync(what, run.History.Now, run.Cluster.Others(victim));
                 await run.LoadAsync(FullFor);
@@ -63,19 +70,39 @@ public sealed class FullDiskTests
         using var client = ClientPatience.Unhurried.NewHttpClient();
 
         // Each node notices it by itself. And a node is also not ready while it is too busy to say why.
-        await UntilAsync(() => client.GetStringAsync(new Uri($"{url}/metrics"), cancellationToken), metrics => metrics.Split('\n').Count(IsFullGauge) == Nodes, cancellationToken);
-        await UntilAsync(() => Task.FromResult(process.Errors), log => FailuresIn(log).Count >= Nodes, cancellationToken);
+        await UntilAsync(
+            () => client.GetStringAsync(new Uri($"{url}/metrics"), cancellationToken),
+            metrics => metrics.Split('\n').Count(IsFullGauge) == Nodes,
+            cancellationToken
+        );
+        await UntilAsync(
+            () => Task.FromResult(process.Errors),
+            log => FailuresIn(log).Count >= Nodes,
+            cancellationToken
+        );
         await UntilAsync(
             () => process.AnswersAsync($"{url}/health/ready", HttpStatusCode.ServiceUnavailable, cancellationToken),
-            said => Regex.IsMatch(said, $"the disk of {disk.Directory}/node. is full", RegexOptions.None, Hanging.Limit),
-            cancellationToken);
-        await process.AnswersAsync($"{url}/health/ready?exclude=disk", HttpStatusCode.OK, cancellationToken); // for a balancer: reads go on
+            said =>
+                Regex.IsMatch(said, $"the disk of {disk.Directory}/node. is full", RegexOptions.None, Hanging.Limit),
+            cancellationToken
+        );
+        // For a balancer: reads go on.
+        await process.AnswersAsync($"{url}/health/ready?exclude=disk", HttpStatusCode.OK, cancellationToken);
         foreach (var keyspace in new[] { "default", "cache" }) // one of each family
         {
-            await Task.WhenAll(Enumerable.Range(0, 4).Select(key => UntilAsync(
-                () => RefusedAsync(client, $"{url}/v1/kv/{keyspace}/{key}", cancellationToken),
-                said => said.StartsWith("503 ", StringComparison.Ordinal) && said.Contains($"disk full: {disk.Directory}", StringComparison.Ordinal),
-                cancellationToken)));
+            await Task.WhenAll(
+                Enumerable
+                    .Range(0, 4)
+                    .Select(key =>
+                        UntilAsync(
+                            () => RefusedAsync(client, $"{url}/v1/kv/{keyspace}/{key}", cancellationToken),
+                            said =>
+                                said.StartsWith("503 ", StringComparison.Ordinal)
+                                && said.Contains($"disk full: {disk.Directory}", StringComparison.Ordinal),
+                            cancellationToken
+                        )
+                    )
+            );
         }
 
         var failures = FailuresIn(process.Errors);
@@ -85,20 +112,33 @@ public sealed class FullDiskTests
         await process.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, cancellationToken);
         foreach (var keyspace in new[] { "default", "cache" })
         {
-            using var written = await client.PutAsync(new Uri($"{url}/v1/kv/{keyspace}/after"), LargeValue(), cancellationToken);
-            Assert.True(written.StatusCode is HttpStatusCode.Created or HttpStatusCode.OK, await written.Content.ReadAsStringAsync(cancellationToken));
+            using var written = await client.PutAsync(
+                new Uri($"{url}/v1/kv/{keyspace}/after"),
+                LargeValue(),
+                cancellationToken
+            );
+            Assert.True(
+                written.StatusCode is HttpStatusCode.Created or HttpStatusCode.OK,
+                await written.Content.ReadAsStringAsync(cancellationToken)
+            );
         }
 
         bool IsFullGauge(string line) =>
-            line.StartsWith("graindb_disk_full{", StringComparison.Ordinal) && line.Contains(disk.Directory, StringComparison.Ordinal) && line.Contains("} 1", StringComparison.Ordinal);
+            line.StartsWith("graindb_disk_full{", StringComparison.Ordinal)
+            && line.Contains(disk.Directory, StringComparison.Ordinal)
+            && line.Contains("} 1", StringComparison.Ordinal);
     }
 
     /// <summary>Does not fit into the space that the logs have already.</summary>
     private static ByteArrayContent LargeValue() => new(new byte[512 * 1024]);
 
-    private static List<string> FailuresIn(string log) => [.. log.Split('\n').Where(line => line.Contains(" fail: GrainDb.", StringComparison.Ordinal))];
+    private static List<string> FailuresIn(string log) =>
+        [.. log.Split('\n').Where(line => line.Contains(" fail: GrainDb.", StringComparison.Ordinal))];
 
-    /// <summary>Status and body of a write that must not succeed. If its time is over before it has met the disk, the answer cannot name the disk.</summary>
+    /// <summary>
+    /// Status and body of a write that must not succeed. If its time is over before it has met the disk, the answer
+    /// cannot name the disk.
+    /// </summary>
     private static async Task<string> RefusedAsync(HttpClient client, string url, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, new Uri(url)) { Content = LargeValue() };
@@ -109,7 +149,11 @@ public sealed class FullDiskTests
         return said;
     }
 
-    private static async Task UntilAsync(Func<Task<string>> ask, Func<string, bool> isRight, CancellationToken cancellationToken)
+    private static async Task UntilAsync(
+        Func<Task<string>> ask,
+        Func<string, bool> isRight,
+        CancellationToken cancellationToken
+    )
     {
         var waited = Stopwatch.StartNew();
         for (var said = await ask(); !isRight(said); said = await ask())

@@ -13,7 +13,12 @@ public sealed class KilledNodesTests
     public async Task Nodes_killed_one_after_the_other_come_back_and_nothing_is_lost()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 64 }, new LoopbackNetwork(), null, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Clients = 64 },
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
         foreach (var round in run.Rounds(2))
         {
             // In turn the node that leads most, and the one after it.

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>SIGKILL under transactions over six ranges, with a reader of the change feed that is restarted every second.</summary>
+/// <summary>
+/// SIGKILL under transactions over six ranges, with a reader of the change feed that is restarted every second.
+/// </summary>
 public sealed class KilledTransactionsTests
 {
     private const int Clients = 32;
@@ -16,8 +18,18 @@ public sealed class KilledTransactionsTests
     public async Task No_money_is_made_no_anomaly_is_seen_and_the_feed_has_every_change_once()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 2 }, new LoopbackNetwork(), null, cancellationToken);
-        await using var transactions = await TransactionRun.StartAsync(run, Clients, ClientPatience.Default, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Clients = 2 },
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
+        await using var transactions = await TransactionRun.StartAsync(
+            run,
+            Clients,
+            ClientPatience.Default,
+            cancellationToken
+        );
         foreach (var round in run.Rounds(2))
         {
             var began = run.History.Now;

@@ -11,7 +11,12 @@ public sealed class MovingRangesTests
     public async Task A_node_joins_and_another_one_leaves_for_good_and_no_request_fails()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Patience = ClientPatience.Unhurried }, new LoopbackNetwork(), null, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Patience = ClientPatience.Unhurried },
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
         var newcomer = run.Cluster.Add();
         newcomer.Start();
         await newcomer.ReadyAsync(cancellationToken);
@@ -42,7 +47,11 @@ public sealed class MovingRangesTests
         // The first by name spreads the ranges, the newcomer gets them, and every old node leads some that move.
         foreach (var victim in new[] { run.Cluster.Nodes[0], newcomer, run.Cluster.Nodes[1] })
         {
-            Promised.That(await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken) is { State: "running" }, "the kill comes after the moves");
+            Promised.That(
+                await run.Cluster.FindOperationAsync(operation => operation.MovedBytes > 0, cancellationToken)
+                    is { State: "running" },
+                "the kill comes after the moves"
+            );
             await victim.KillAsync(cancellationToken);
             victim.Start();
             await victim.ReadyAsync(cancellationToken);

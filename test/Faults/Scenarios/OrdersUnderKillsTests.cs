@@ -6,7 +6,8 @@ using Xunit;
 namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
-/// The order workflow while a node is killed every few seconds, from the first order to the last: at least so many orders, and for as long as <c>GRAINDB_FAULTS_SECONDS</c> says.
+/// The order workflow while a node is killed every few seconds, from the first order to the last: at least so many
+/// orders, and for as long as <c>GRAINDB_FAULTS_SECONDS</c> says.
 /// </summary>
 public sealed class OrdersUnderKillsTests
 {
@@ -30,7 +31,13 @@ public sealed class OrdersUnderKillsTests
         var began = Stopwatch.GetTimestamp();
         var kills = 0;
         var killing = KillAsync();
-        await run.RunAsync(Clients, (place, ran) => ran < leastTime + Hanging.Limit && (place <= LeastOrders || ran < leastTime || Volatile.Read(ref kills) < LeastKills), cancellationToken);
+        await run.RunAsync(
+            Clients,
+            (place, ran) =>
+                ran < leastTime + Hanging.Limit
+                && (place <= LeastOrders || ran < leastTime || Volatile.Read(ref kills) < LeastKills),
+            cancellationToken
+        );
         var loaded = Stopwatch.GetElapsedTime(began);
         await over.CancelAsync();
         await killing;
@@ -40,12 +47,16 @@ public sealed class OrdersUnderKillsTests
         var statuses = run.Orders.CountBy(order => order.Status).ToDictionary();
         Report.Say(
             $"{run.Orders.Count} orders in {loaded.TotalSeconds:0} s, {kills} kills: "
-            + $"{string.Join(", ", statuses.Select(status => $"{status.Key} {status.Value}"))}; the longest took "
-            + $"{run.Orders.Max(order => order.Took).TotalSeconds:0.0} s");
+                + $"{string.Join(", ", statuses.Select(status => $"{status.Key} {status.Value}"))}; the longest took "
+                + $"{run.Orders.Max(order => order.Took).TotalSeconds:0.0} s"
+        );
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(20)));
         Assert.InRange(run.Orders.Count, LeastOrders, int.MaxValue);
         Assert.InRange(kills, LeastKills, int.MaxValue);
-        Assert.True(statuses.GetValueOrDefault("completed") > 0 && statuses.GetValueOrDefault("compensated") > 0, "some complete, some do not");
+        Assert.True(
+            statuses.GetValueOrDefault("completed") > 0 && statuses.GetValueOrDefault("compensated") > 0,
+            "some complete, some do not"
+        );
 
         async Task KillAsync()
         {
@@ -54,7 +65,8 @@ public sealed class OrdersUnderKillsTests
                 try
                 {
                     var pause = (BetweenKills * (kills + 1)) - Stopwatch.GetElapsedTime(began);
-                    await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, over.Token); // the scenario: a node every few seconds
+                    // The scenario: a node every few seconds.
+                    await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, over.Token);
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {

@@ -5,13 +5,18 @@ using Xunit;
 namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
-/// SIGSTOP under load, for longer than any lease. Requests that arrive meanwhile wait in the kernel and are handled when the process goes
-/// on, by a node that may believe that it still leads.
+/// SIGSTOP under load, for longer than any lease. Requests that arrive meanwhile wait in the kernel and are handled
+/// when the process goes on, by a node that may believe that it still leads.
 /// </summary>
 public sealed class PausedNodesTests
 {
-    /// <summary>Clients wait for longer than the pause, so that they get the answers of the node that went on.</summary>
-    private static readonly WorkloadOptions Patient = new() { Patience = new ClientPatience(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10)) };
+    /// <summary>
+    /// Clients wait for longer than the pause, so that they get the answers of the node that went on.
+    /// </summary>
+    private static readonly WorkloadOptions Patient = new()
+    {
+        Patience = new ClientPatience(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10)),
+    };
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
 
@@ -33,13 +38,23 @@ public sealed class PausedNodesTests
         foreach (var _ in run.Rounds(few: 1))
         {
             var leader = await run.Cluster.LeaderAsync(cancellationToken);
-            await PauseAsync(run, run.Cluster.Nodes[leader.Number % FaultRun.Nodes], "another node paused", cancellationToken);
+            await PauseAsync(
+                run,
+                run.Cluster.Nodes[leader.Number % FaultRun.Nodes],
+                "another node paused",
+                cancellationToken
+            );
         }
 
         await run.FinishAsync();
     }
 
-    private static async Task PauseAsync(FaultRun run, ClusterNode victim, string what, CancellationToken cancellationToken)
+    private static async Task PauseAsync(
+        FaultRun run,
+        ClusterNode victim,
+        string what,
+        CancellationToken cancellationToken
+    )
     {
         var fault = run.History.Now;
         victim.Pause();

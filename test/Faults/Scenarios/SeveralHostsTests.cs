@@ -30,11 +30,18 @@ public sealed class SeveralHostsTests : IDisposable
             await RunAsync(0, key: "", "init", "--data", "data");
             await StartAllAsync(network, first: 1, "--token-file", "data/join.token");
             await RunAsync(0, AdminKey, "put", "greeting", "hello", "--endpoint", Url(network, 2));
-            Assert.Equal("hello", (await RunAsync(0, AdminKey, "get", "greeting", "--endpoint", Url(network, 3))).Trim());
+            Assert.Equal(
+                "hello",
+                (await RunAsync(0, AdminKey, "get", "greeting", "--endpoint", Url(network, 3))).Trim()
+            );
             Report.Say($"a key was written and read {took.ElapsedMilliseconds} ms after init began");
             await RunAsync(3, key: "", "get", "greeting", "--endpoint", Url(network, 3));
             using (var http = NewHttpClient())
-                await UntilAsync(async () => (await http.GetFromJsonAsync<AllRangesSight>($"{Url(network, 1)}/v1/ranges", Token))!.Have(replicas: 3));
+                await UntilAsync(async () =>
+                    (await http.GetFromJsonAsync<AllRangesSight>($"{Url(network, 1)}/v1/ranges", Token))!.Have(
+                        replicas: 3
+                    )
+                );
             Report.Say($"every range has three replicas after {took.ElapsedMilliseconds} ms");
 
             await EndAllAsync();
@@ -43,7 +50,10 @@ public sealed class SeveralHostsTests : IDisposable
             using (var http = NewHttpClient())
             {
                 foreach (var host in (int[])[4, 5, 6])
-                    Assert.Equal("hello", await http.GetStringAsync(new Uri($"{Url(network, host)}/v1/kv/default/greeting"), Token)); // certificates name the new addresses
+                    Assert.Equal(
+                        "hello",
+                        await http.GetStringAsync(new Uri($"{Url(network, host)}/v1/kv/default/greeting"), Token)
+                    ); // certificates name the new addresses
             }
 
             Report.Say($"all nodes serve again at other addresses after {took.ElapsedMilliseconds} ms");
@@ -67,7 +77,11 @@ public sealed class SeveralHostsTests : IDisposable
     private HttpClient NewHttpClient()
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
-        handler.SslOptions.CertificateChainPolicy = new() { TrustMode = System.Security.Cryptography.X509Certificates.X509ChainTrustMode.CustomRootTrust, RevocationMode = default };
+        handler.SslOptions.CertificateChainPolicy = new()
+        {
+            TrustMode = System.Security.Cryptography.X509Certificates.X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = default,
+        };
         handler.SslOptions.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(_directory["data/ca.pem"]);
         return new HttpClient(handler) { DefaultRequestHeaders = { Authorization = new("Bearer", AdminKey) } };
     }
@@ -76,13 +90,25 @@ public sealed class SeveralHostsTests : IDisposable
     {
         foreach (var (host, node) in "abc".Select((node, index) => (first + index, $"{node}")))
         {
-            string[] own = node == "a" ? ["--data", "data"] : ["--data", $"disk-{node}", "--join", network.AddressOf(first), .. toJoin];
-            _processes.Add(GrainDbProcess.StartThrough(
-                [.. network.LauncherOf(host), GrainDbProcess.Binary], _directory.Path, new Dictionary<string, string>(),
-                ["--node", node, "--advertise", network.AddressOf(host), .. own]));
+            string[] own =
+                node == "a"
+                    ? ["--data", "data"]
+                    : ["--data", $"disk-{node}", "--join", network.AddressOf(first), .. toJoin];
+            _processes.Add(
+                GrainDbProcess.StartThrough(
+                    [.. network.LauncherOf(host), GrainDbProcess.Binary],
+                    _directory.Path,
+                    new Dictionary<string, string>(),
+                    ["--node", node, "--advertise", network.AddressOf(host), .. own]
+                )
+            );
         }
 
-        await UntilAsync(() => Task.FromResult(_processes.TrueForAll(process => process.Output.StartsWith("graindb ready", StringComparison.Ordinal))));
+        await UntilAsync(() =>
+            Task.FromResult(
+                _processes.TrueForAll(process => process.Output.StartsWith("graindb ready", StringComparison.Ordinal))
+            )
+        );
     }
 
     private async Task UntilAsync(Func<Task<bool>> condition)
@@ -104,7 +130,11 @@ public sealed class SeveralHostsTests : IDisposable
 
     private async Task<string> RunAsync(int exitCode, string key, params string[] arguments)
     {
-        await using var process = GrainDbProcess.Start(_directory.Path, new Dictionary<string, string> { ["GRAINDB_CA"] = "data/ca.pem", ["GRAINDB_KEY"] = key }, arguments);
+        await using var process = GrainDbProcess.Start(
+            _directory.Path,
+            new Dictionary<string, string> { ["GRAINDB_CA"] = "data/ca.pem", ["GRAINDB_KEY"] = key },
+            arguments
+        );
         Assert.True(exitCode == await process.ExitAsync(Token), process.Errors);
         return process.Output;
     }

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>Ranges, bytes and leaders follow the weights of the nodes, while 32 clients read, write and transact.</summary>
+/// <summary>
+/// Ranges, bytes and leaders follow the weights of the nodes, while 32 clients read, write and transact.
+/// </summary>
 public sealed class SharesTests
 {
     private const string Stock = "stock";
@@ -31,7 +33,12 @@ public sealed class SharesTests
 
         // The control run: a fourth process starts, and gets no ranges.
         await using var run = await StartAsync(replicas: 3);
-        await using var transactions = await TransactionRun.StartAsync(run, Clients, ClientPatience.Unhurried, CancellationToken);
+        await using var transactions = await TransactionRun.StartAsync(
+            run,
+            Clients,
+            ClientPatience.Unhurried,
+            CancellationToken
+        );
         await SendAsync(run, HttpMethod.Patch, "admin/balancer", new { enabled = false });
         await run.LoadAsync(WarmTime);
         var since = run.History.Now;
@@ -60,14 +67,25 @@ public sealed class SharesTests
             await SendAsync(run, HttpMethod.Put, $"kv/{Stock}/{written % Ranges:00}-later{written}", written);
         await following;
         for (var key = 0; key < written; key++)
-            Assert.Equal(key, await run.Cluster.Http.GetFromJsonAsync<int>($"{run.Cluster.Nodes[2].Url}/v1/kv/{Stock}/{key % Ranges:00}-later{key}", CancellationToken));
+            Assert.Equal(
+                key,
+                await run.Cluster.Http.GetFromJsonAsync<int>(
+                    $"{run.Cluster.Nodes[2].Url}/v1/kv/{Stock}/{key % Ranges:00}-later{key}",
+                    CancellationToken
+                )
+            );
         await run.FinishWithoutFailedRequestAsync();
     }
 
     private static async Task<(double Rate, TimeSpan Took)> JoinAndLeaveAsync()
     {
         await using var run = await StartAsync(replicas: 3);
-        await using var transactions = await TransactionRun.StartAsync(run, Clients, ClientPatience.Unhurried, CancellationToken);
+        await using var transactions = await TransactionRun.StartAsync(
+            run,
+            Clients,
+            ClientPatience.Unhurried,
+            CancellationToken
+        );
         await run.LoadAsync(WarmTime);
         var since = run.History.Now;
         var newcomer = run.Cluster.Add();
@@ -91,15 +109,32 @@ public sealed class SharesTests
 
     /// <summary>What clients write meanwhile is copied besides, so this depends on speed.</summary>
     private static void AssertAsForecast(OperationSight done) =>
-        Promised.That(Math.Abs(done.MovedBytes - done.ForecastBytes) <= Tolerance * done.ForecastBytes, $"{done.MovedBytes} bytes moved, {done.ForecastBytes} were forecast");
+        Promised.That(
+            Math.Abs(done.MovedBytes - done.ForecastBytes) <= Tolerance * done.ForecastBytes,
+            $"{done.MovedBytes} bytes moved, {done.ForecastBytes} were forecast"
+        );
 
     /// <summary>A cluster under load, with a keyspace of equally large ranges.</summary>
     private static async Task<FaultRun> StartAsync(int replicas)
     {
-        var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = Clients, Patience = ClientPatience.Unhurried }, new LoopbackNetwork(), null, CancellationToken);
+        var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Clients = Clients, Patience = ClientPatience.Unhurried },
+            new LoopbackNetwork(),
+            null,
+            CancellationToken
+        );
         try
         {
-            await SendAsync(run, HttpMethod.Put, $"keyspaces/{Stock}", new { replicationFactor = replicas, splitKeys = Enumerable.Range(1, Ranges - 1).Select(range => $"{range:00}") });
+            await SendAsync(
+                run,
+                HttpMethod.Put,
+                $"keyspaces/{Stock}",
+                new
+                {
+                    replicationFactor = replicas,
+                    splitKeys = Enumerable.Range(1, Ranges - 1).Select(range => $"{range:00}"),
+                }
+            );
             for (var key = 0; key < Ranges * 4; key++)
                 await SendAsync(run, HttpMethod.Put, $"kv/{Stock}/{key % Ranges:00}-{key}", new string('v', 500_000));
             return run;
@@ -113,7 +148,10 @@ public sealed class SharesTests
 
     private static async Task SendAsync(FaultRun run, HttpMethod method, string path, object body)
     {
-        using var request = new HttpRequestMessage(method, $"{run.Cluster.Nodes[0].Url}/v1/{path}") { Content = JsonContent.Create(body) };
+        using var request = new HttpRequestMessage(method, $"{run.Cluster.Nodes[0].Url}/v1/{path}")
+        {
+            Content = JsonContent.Create(body),
+        };
         using var answer = await run.Cluster.Http.SendAsync(request, CancellationToken);
         Assert.True(answer.IsSuccessStatusCode, $"{path}: {await answer.Content.ReadAsStringAsync(CancellationToken)}");
     }
@@ -125,14 +163,20 @@ public sealed class SharesTests
         while (true)
         {
             var ranges = await run.Cluster.LookAsync(run.Cluster.Nodes[0], Stock, CancellationToken) ?? [];
-            var held = run.Cluster.Nodes.Select(node => ranges.Where(range => range.Replicas.Any(replica => replica.Node == node.Name)).ToList()).ToList();
+            var held = run
+                .Cluster.Nodes.Select(node =>
+                    ranges.Where(range => range.Replicas.Any(replica => replica.Node == node.Name)).ToList()
+                )
+                .ToList();
             double[][] figures =
             [
                 [.. held.Select(own => own.Count)],
                 [.. held.Select(own => own.Sum(range => range.Bytes ?? 0))],
                 [.. run.Cluster.Nodes.Select(node => ranges.Count(range => range.Leader == node.Name))],
             ];
-            var said = $"ranges, bytes and leaders of the nodes: {string.Join("; ", figures.Select(figure => string.Join(' ', figure)))}";
+            var said =
+                "ranges, bytes and leaders of the nodes: "
+                + $"{string.Join("; ", figures.Select(figure => string.Join(' ', figure)))}";
             if (ranges.All(range => range.Leader is not null) && figures.All(MatchesWeights))
             {
                 Report.Say(said);
@@ -143,6 +187,9 @@ public sealed class SharesTests
             await Task.Delay(200, CancellationToken); // between two questions to other processes
         }
 
-        bool MatchesWeights(double[] figure) => figure.Zip(weights, (own, weight) => own / figure.Sum() * weights.Sum() / weight).All(ratio => Math.Abs(ratio - 1) <= Tolerance);
+        bool MatchesWeights(double[] figure) =>
+            figure
+                .Zip(weights, (own, weight) => own / figure.Sum() * weights.Sum() / weight)
+                .All(ratio => Math.Abs(ratio - 1) <= Tolerance);
     }
 }

@@ -22,10 +22,16 @@ public sealed class SnapshotTests
     private static readonly WorkloadOptions Warm = new() { Clients = 4 };
 
     /// <summary>
-    /// Clients at the two nodes that stay. They leave time for a third process on the same two cores: what is asked is whether writers wait for snapshots, not
-    /// whether a machine that is full does more.
+    /// Clients at the two nodes that stay. They leave time for a third process on the same two cores: what is asked is
+    /// whether writers wait for snapshots, not whether a machine that is full does more.
     /// </summary>
-    private static readonly WorkloadOptions Busy = new() { Clients = 8, FirstClient = Warm.Clients, LongestPause = TimeSpan.FromMilliseconds(20), KeyTurn = TimeSpan.FromSeconds(1) };
+    private static readonly WorkloadOptions Busy = new()
+    {
+        Clients = 8,
+        FirstClient = Warm.Clients,
+        LongestPause = TimeSpan.FromMilliseconds(20),
+        KeyTurn = TimeSpan.FromSeconds(1),
+    };
 
     private static readonly TimeSpan Window = Promised.IsMeasured ? TimeSpan.FromSeconds(4) : TimeSpan.Zero;
 
@@ -36,7 +42,12 @@ public sealed class SnapshotTests
     public async Task A_node_that_lacks_more_than_the_logs_hold_gets_snapshots_while_the_others_go_on()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(Warm, new LoopbackNetwork(), node => node.Environment = Settings, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            Warm,
+            new LoopbackNetwork(),
+            node => node.Environment = Settings,
+            cancellationToken
+        );
         var leader = await run.Cluster.LeaderAsync(cancellationToken);
         var victim = run.Cluster.Nodes[leader.Number % FaultRun.Nodes];
         var others = run.Cluster.Others(victim);
@@ -55,26 +66,51 @@ public sealed class SnapshotTests
         var whole = run.History.Now;
 
         var installed = await run.Cluster.CounterAsync(victim, "graindb_snapshot_installed_total", cancellationToken);
-        var sent = (await Task.WhenAll(others.Select(other => run.Cluster.CounterAsync(other, "graindb_snapshot_sent_bytes_total", cancellationToken)))).Sum();
+        var sent = (
+            await Task.WhenAll(
+                others.Select(other =>
+                    run.Cluster.CounterAsync(other, "graindb_snapshot_sent_bytes_total", cancellationToken)
+                )
+            )
+        ).Sum();
         var (kept, starting, catchingUp) = (RateOf(before, started), RateOf(started, ready), RateOf(ready, whole));
-        Report.Say($"{victim.Name} took {installed} snapshots of {sent / (1 << 20):0} MiB together in {(whole - ready).TotalSeconds:0.0} s; the others wrote {kept:0}/s while it was away, "
-            + $"{starting:0}/s while its process began, {catchingUp:0}/s while it caught up ({catchingUp / kept:P0})");
+        Report.Say(
+            $"{victim.Name} took {installed} snapshots of {sent / (1 << 20):0} "
+                + $"MiB together in {(whole - ready).TotalSeconds:0.0} s; "
+                + $"the others wrote {kept:0}/s while it was away, {starting:0}/s while its process began, "
+                + $"{catchingUp:0}/s while it caught up ({catchingUp / kept:P0})"
+        );
         Assert.Equal(FaultCluster.Ranges, installed);
-        Assert.True(run.History.Count(started, whole, operation => operation.IsWrite && operation.Node != victim.Name) > 0, "nobody could write while it caught up");
-        Promised.That(whole - ready >= LeastCatchUp, $"caught up in {(whole - ready).TotalSeconds:0.0} s: too short to be measured");
-        Promised.That(catchingUp >= KeptThroughput * kept, $"{catchingUp:0} writes/s while it caught up are less than {KeptThroughput:P0} of {kept:0}/s");
+        Assert.True(
+            run.History.Count(started, whole, operation => operation.IsWrite && operation.Node != victim.Name) > 0,
+            "nobody could write while it caught up"
+        );
+        Promised.That(
+            whole - ready >= LeastCatchUp,
+            $"caught up in {(whole - ready).TotalSeconds:0.0} s: too short to be measured"
+        );
+        Promised.That(
+            catchingUp >= KeptThroughput * kept,
+            $"{catchingUp:0} writes/s while it caught up are less than {KeptThroughput:P0} of {kept:0}/s"
+        );
         await writers.StopAsync();
         await run.FinishAsync();
 
-        double RateOf(TimeSpan from, TimeSpan to) => run.Rate(from, to, operation => operation.IsWrite && operation.Node != victim.Name);
+        double RateOf(TimeSpan from, TimeSpan to) =>
+            run.Rate(from, to, operation => operation.IsWrite && operation.Node != victim.Name);
     }
 
     /// <summary>Writes until no log that is left reaches back to what there was when this began.</summary>
-    private static async Task ForgetAsync(FaultRun run, IReadOnlyList<ClusterNode> others, CancellationToken cancellationToken)
+    private static async Task ForgetAsync(
+        FaultRun run,
+        IReadOnlyList<ClusterNode> others,
+        CancellationToken cancellationToken
+    )
     {
         var since = run.History.Now;
         await using var bulk = new BulkLoad(others, run.History, cancellationToken);
-        var known = await run.Cluster.LedRangesAsync(cancellationToken); // a replica that does not answer shows no position
+        // A replica that does not answer shows no position.
+        var known = await run.Cluster.LedRangesAsync(cancellationToken);
         while (ReachBack(known))
         {
             var took = run.History.Now - since;
@@ -85,6 +121,8 @@ public sealed class SnapshotTests
         Report.Say($"no log reaches back after {(run.History.Now - since).TotalSeconds:0.0} s");
 
         bool ReachBack(IReadOnlyList<RangeSight> ranges) =>
-            ranges.Any(range => others.Any(node => LogFiles.FirstLsnOf(node, range.Id) <= range.Replicas.Max(replica => replica.Lsn)));
+            ranges.Any(range =>
+                others.Any(node => LogFiles.FirstLsnOf(node, range.Id) <= range.Replicas.Max(replica => replica.Lsn))
+            );
     }
 }

@@ -15,7 +15,12 @@ public sealed class SplitRangesTests
     public async Task Ranges_are_split_under_load_and_no_request_fails()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Patience = ClientPatience.Unhurried }, new LoopbackNetwork(), null, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Patience = ClientPatience.Unhurried },
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
 
         for (var split = 0; split < Splits; split++)
             await SplitAsync(run, split);
@@ -23,7 +28,11 @@ public sealed class SplitRangesTests
         await run.WholeAgainAsync("the last split");
 
         // The load can split a range too.
-        Assert.InRange((await run.Cluster.LedRangesAsync(cancellationToken)).Count, FaultCluster.Ranges + Splits, FaultCluster.Ranges + (2 * Splits));
+        Assert.InRange(
+            (await run.Cluster.LedRangesAsync(cancellationToken)).Count,
+            FaultCluster.Ranges + Splits,
+            FaultCluster.Ranges + (2 * Splits)
+        );
         await run.FinishWithoutFailedRequestAsync();
     }
 
@@ -31,8 +40,18 @@ public sealed class SplitRangesTests
     public async Task Transactions_over_the_cuts_show_no_anomaly_and_leave_no_intent()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        await using var run = await FaultRun.StartAsync(new WorkloadOptions { Clients = 2 }, new LoopbackNetwork(), null, cancellationToken);
-        await using var transactions = await TransactionRun.StartAsync(run, clients: 16, ClientPatience.Unhurried, cancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            new WorkloadOptions { Clients = 2 },
+            new LoopbackNetwork(),
+            null,
+            cancellationToken
+        );
+        await using var transactions = await TransactionRun.StartAsync(
+            run,
+            clients: 16,
+            ClientPatience.Unhurried,
+            cancellationToken
+        );
 
         for (var split = 0; split < Splits; split++)
             await SplitAsync(run, split, split % 5 == 4 ? TransactionLoad.Lists : TransactionLoad.Bank);
@@ -51,7 +70,8 @@ public sealed class SplitRangesTests
             // The kill comes at another step of the split each time.
             var victim = run.Cluster.Nodes[(round - 1) % FaultRun.Nodes];
             var splitting = SplitAsync(run, round);
-            await Task.Delay(TimeSpan.FromMilliseconds(10 * round), cancellationToken); // what is killed here is the time in a split
+            // What is killed here is the time in a split.
+            await Task.Delay(TimeSpan.FromMilliseconds(10 * round), cancellationToken);
             await victim.KillAsync(cancellationToken);
             victim.Start();
             await victim.ReadyAsync(cancellationToken);
@@ -62,20 +82,31 @@ public sealed class SplitRangesTests
         await run.FinishAsync();
     }
 
-    /// <summary>Asks for a split of some range until one is split. Another attempt is due when a node is down, or the range has just been split.</summary>
+    /// <summary>
+    /// Asks for a split of some range until one is split. Another attempt is due when a node is down, or the range has
+    /// just been split.
+    /// </summary>
     private static async Task SplitAsync(FaultRun run, int number, string keyspace = FaultCluster.Keyspace)
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var since = run.History.Now;
-        for (var answer = "nobody answered"; ; await Task.Delay(50, cancellationToken)) // between two questions to other processes
+        // Between two questions to other processes.
+        for (var answer = "nobody answered"; ; await Task.Delay(50, cancellationToken))
         {
             Assert.True(run.History.Now - since < Hanging.Limit, $"no range is split: {answer}");
-            if (run.Cluster.Nodes.FirstOrDefault(node => node.IsRunning) is not { } through || await run.Cluster.LookAsync(through, keyspace, cancellationToken) is not { } ranges)
+            if (
+                run.Cluster.Nodes.FirstOrDefault(node => node.IsRunning) is not { } through
+                || await run.Cluster.LookAsync(through, keyspace, cancellationToken) is not { } ranges
+            )
                 continue;
             var range = ranges[number % ranges.Count];
             try
             {
-                using var split = await run.Cluster.Http.PostAsync(new Uri($"{through.Url}/v1/ranges/{range.Id}/split"), content: null, cancellationToken);
+                using var split = await run.Cluster.Http.PostAsync(
+                    new Uri($"{through.Url}/v1/ranges/{range.Id}/split"),
+                    content: null,
+                    cancellationToken
+                );
                 answer = await split.Content.ReadAsStringAsync(cancellationToken);
                 if (split.StatusCode == HttpStatusCode.Accepted)
                     break;

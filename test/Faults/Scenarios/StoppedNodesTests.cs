@@ -15,7 +15,12 @@ public sealed class StoppedNodesTests
     [Fact]
     public async Task Nodes_restarted_one_after_the_other_fail_no_request()
     {
-        await using var run = await FaultRun.StartAsync(Unhurried, new LoopbackNetwork(), null, TestContext.Current.CancellationToken);
+        await using var run = await FaultRun.StartAsync(
+            Unhurried,
+            new LoopbackNetwork(),
+            null,
+            TestContext.Current.CancellationToken
+        );
         foreach (var round in run.Rounds(Effort.Of(1, 3)))
             await RestartAsync(run, run.Cluster.Nodes[round % FaultRun.Nodes]);
 
@@ -26,8 +31,16 @@ public sealed class StoppedNodesTests
     public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
     {
         var release = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
-        Assert.SkipWhen(string.IsNullOrEmpty(release), "only if GRAINDB_FAULTS_RELEASE names the graindb of the last release");
-        await using var run = await FaultRun.StartAsync(Unhurried, new LoopbackNetwork(), node => node.Program = release, TestContext.Current.CancellationToken);
+        Assert.SkipWhen(
+            string.IsNullOrEmpty(release),
+            "only if GRAINDB_FAULTS_RELEASE names the graindb of the last release"
+        );
+        await using var run = await FaultRun.StartAsync(
+            Unhurried,
+            new LoopbackNetwork(),
+            node => node.Program = release,
+            TestContext.Current.CancellationToken
+        );
         var stops = new Dictionary<string, (TimeSpan From, TimeSpan To)>();
         foreach (var node in run.Cluster.Nodes)
         {
@@ -38,7 +51,10 @@ public sealed class StoppedNodesTests
 
         // When a node of 1969709 stops, it can close a connection on which a request is just arriving.
         await run.FinishWithoutFailedRequestAsync(operation =>
-            operation.Answer.StartsWith("broken", StringComparison.Ordinal) && operation.Returned >= stops[operation.Node].From && operation.Invoked <= stops[operation.Node].To);
+            operation.Answer.StartsWith("broken", StringComparison.Ordinal)
+            && operation.Returned >= stops[operation.Node].From
+            && operation.Invoked <= stops[operation.Node].To
+        );
     }
 
     /// <returns>When the old process was told to stop, and when it had ended.</returns>

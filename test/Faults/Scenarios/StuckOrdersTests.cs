@@ -8,7 +8,8 @@ using Xunit;
 namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
-/// Orders that are paid at a bank outside of the database, cannot be shipped, and cannot be paid back: over HTTP, on three processes. What an operator sees and does with curl.
+/// Orders that are paid at a bank outside of the database, cannot be shipped, and cannot be paid back: over HTTP, on
+/// three processes. What an operator sees and does with curl.
 /// </summary>
 public sealed class StuckOrdersTests : IAsyncLifetime
 {
@@ -33,10 +34,21 @@ public sealed class StuckOrdersTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await FaultCluster.StartAsync(3, new LoopbackNetwork(), node => node.Environment = _bank.Settings, Cancellation);
+        _cluster = await FaultCluster.StartAsync(
+            3,
+            new LoopbackNetwork(),
+            node => node.Environment = _bank.Settings,
+            Cancellation
+        );
         await SendAsync(HttpMethod.Put, 0, $"/v1/inventory/{Sku}", $$$"""{"available":{{{Stock}}},"price":"1.00"}""");
         await SendAsync(HttpMethod.Put, 0, "/v1/saga-definitions/order_at_a_bank/1", Definition);
-        await SendAsync(HttpMethod.Post, 0, "/v1/sagas", $$$"""{"id":"{{{Order}}}","definition":"order_at_a_bank","input":{"lines":[{"sku":"{{{Sku}}}","quantity":{{{TooMany}}}}]}}""");
+        await SendAsync(
+            HttpMethod.Post,
+            0,
+            "/v1/sagas",
+            $$$"""{"id":"{{{Order}}}","definition":"order_at_a_bank","input":{"lines":"""
+                + $$$"""[{"sku":"{{{Sku}}}","quantity":{{{TooMany}}}}]}}"""
+        );
         await UntilAsync(async () => Text(await GetAsync(1, $"/v1/sagas/{Order}"), "status") == "stuckBackward");
         Assert.Equal((Stock - TooMany, TooMany * 100L), (await AvailableAsync(), _bank.Charged));
     }
@@ -56,17 +68,34 @@ public sealed class StuckOrdersTests : IAsyncLifetime
         await _cluster.ReadyAsync(Cancellation);
         for (var node = 0; node < 3; node++)
         {
-            var listed = Assert.Single((await GetAsync(node, "/v1/sagas?status=stuck&definition=order_at_a_bank&step=charge")).GetProperty("items").EnumerateArray().ToList());
-            Assert.Equal((Order, "stuckBackward", "charge"), (Text(listed, "id"), Text(listed, "status"), Text(listed, "step")));
+            var listed = Assert.Single(
+                (await GetAsync(node, "/v1/sagas?status=stuck&definition=order_at_a_bank&step=charge"))
+                    .GetProperty("items")
+                    .EnumerateArray()
+                    .ToList()
+            );
+            Assert.Equal(
+                (Order, "stuckBackward", "charge"),
+                (Text(listed, "id"), Text(listed, "status"), Text(listed, "step"))
+            );
             Assert.Contains("the bank is closed", Text(listed, "reason"), StringComparison.Ordinal);
         }
 
         _bank.Counter = Bank.RefundCounter.Open;
-        await SendAsync(HttpMethod.Post, 2, $"/v1/sagas/{Order}/steps/charge/retry", """{"reason":"the bank has opened","actor":"grace"}""");
+        await SendAsync(
+            HttpMethod.Post,
+            2,
+            $"/v1/sagas/{Order}/steps/charge/retry",
+            """{"reason":"the bank has opened","actor":"grace"}"""
+        );
 
         Assert.Equal("compensated", Text(await GetAsync(1, $"/v1/sagas/{Order}?wait=30s"), "status"));
         Assert.Equal((Stock, 0L), (await AvailableAsync(), _bank.Charged));
-        Assert.Contains(await HistoryAsync(), row => Text(row, "event") == "operator" && Text(row, "actor") == "grace" && Text(row, "reason") == "the bank has opened");
+        Assert.Contains(await HistoryAsync(), row =>
+            Text(row, "event") == "operator"
+            && Text(row, "actor") == "grace"
+            && Text(row, "reason") == "the bank has opened"
+        );
     }
 
     [LongFact]
@@ -76,36 +105,54 @@ public sealed class StuckOrdersTests : IAsyncLifetime
         await SendAsync(HttpMethod.Post, 0, $"/v1/sagas/{Order}/steps/charge/retry", """{"reason":"perhaps now"}""");
         await _bank.RefundArrived.WaitAsync(Hanging.Limit, Cancellation);
 
-        await SendAsync(HttpMethod.Post, 1, $"/v1/sagas/{Order}/steps/charge/mark-undone", """{"reason":"paid back in cash"}""");
+        await SendAsync(
+            HttpMethod.Post,
+            1,
+            $"/v1/sagas/{Order}/steps/charge/mark-undone",
+            """{"reason":"paid back in cash"}"""
+        );
 
         Assert.Equal("compensated", Text(await GetAsync(2, $"/v1/sagas/{Order}?wait=30s"), "status"));
         var (calls, rows) = (_bank.RefundCalls, (await HistoryAsync()).Count);
-        _bank.Release(); // turned away, for certain: an attempt that is tried again, were it not for the operator's word
+        // Turned away, for certain: an attempt that is tried again, were it not for the operator's word.
+        _bank.Release();
         await UntilAsync(RefundAttemptIsOverAsync);
         _bank.Counter = Bank.RefundCounter.Open;
         Assert.Equal((calls, rows), (_bank.RefundCalls, (await HistoryAsync()).Count));
         Assert.Equal((Stock, TooMany * 100L), (await AvailableAsync(), _bank.Charged));
     }
 
-    /// <summary>The attempt that was under way was answered out of the operator's word: so its node measured it.</summary>
+    /// <summary>
+    /// The attempt that was under way was answered out of the operator's word: so its node measured it.
+    /// </summary>
     private async Task<bool> RefundAttemptIsOverAsync()
     {
         foreach (var node in _cluster.Nodes)
         {
             var metrics = await _cluster.Http.GetStringAsync(new Uri($"{node.Url}/metrics"), Cancellation);
-            if (metrics.Split('\n').Any(line => line.StartsWith("graindb_saga_step_duration_seconds_count", StringComparison.Ordinal)
-                && line.Contains("action=\"refund\"", StringComparison.Ordinal) && line.Contains("result=\"completed\"", StringComparison.Ordinal)))
+            if (
+                metrics
+                    .Split('\n')
+                    .Any(line =>
+                        line.StartsWith("graindb_saga_step_duration_seconds_count", StringComparison.Ordinal)
+                        && line.Contains("action=\"refund\"", StringComparison.Ordinal)
+                        && line.Contains("result=\"completed\"", StringComparison.Ordinal)
+                    )
+            )
                 return true;
         }
 
         return false;
     }
 
-    private async Task<long> AvailableAsync() => (await GetAsync(2, $"/v1/inventory/{Sku}")).GetProperty("available").GetInt64();
+    private async Task<long> AvailableAsync() =>
+        (await GetAsync(2, $"/v1/inventory/{Sku}")).GetProperty("available").GetInt64();
 
-    private async Task<IReadOnlyList<JsonElement>> HistoryAsync() => [.. (await GetAsync(1, $"/v1/sagas/{Order}/history")).GetProperty("events").EnumerateArray()];
+    private async Task<IReadOnlyList<JsonElement>> HistoryAsync() =>
+        [.. (await GetAsync(1, $"/v1/sagas/{Order}/history")).GetProperty("events").EnumerateArray()];
 
-    private static string? Text(JsonElement element, string member) => element.TryGetProperty(member, out var text) ? text.GetString() : null;
+    private static string? Text(JsonElement element, string member) =>
+        element.TryGetProperty(member, out var text) ? text.GetString() : null;
 
     private static async Task UntilAsync(Func<Task<bool>> isSo)
     {
@@ -124,8 +171,14 @@ public sealed class StuckOrdersTests : IAsyncLifetime
     private async Task SendAsync(HttpMethod method, int node, string path, string body)
     {
         using var http = ClientPatience.Unhurried.NewHttpClient();
-        using var request = new HttpRequestMessage(method, _cluster.Nodes[node].Url + path) { Content = new StringContent(body, System.Text.Encoding.UTF8, "application/json") };
+        using var request = new HttpRequestMessage(method, _cluster.Nodes[node].Url + path)
+        {
+            Content = new StringContent(body, System.Text.Encoding.UTF8, "application/json"),
+        };
         using var answer = await http.SendAsync(request, Cancellation);
-        Assert.True(answer.IsSuccessStatusCode, $"{method} {path}: {answer.StatusCode} {await answer.Content.ReadAsStringAsync(Cancellation)}");
+        Assert.True(
+            answer.IsSuccessStatusCode,
+            $"{method} {path}: {answer.StatusCode} {await answer.Content.ReadAsStringAsync(Cancellation)}"
+        );
     }
 }

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>Transactions beside the load of a scenario, with a reader of the change feed, and what is promised about them.</summary>
+/// <summary>
+/// Transactions beside the load of a scenario, with a reader of the change feed, and what is promised about them.
+/// </summary>
 internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedReader feed) : IAsyncDisposable
 {
     private const int ShownViolations = 10;
@@ -17,17 +19,32 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
     /// <summary>How requests failed, other than by a conflict or another fault of the caller.</summary>
     public IEnumerable<string> Failures => load.Answers.Where(answer => answer[0] is not ('2' or '4'));
 
-    public static Task<TransactionRun> StartAsync(FaultRun run, int clients, ClientPatience patience, CancellationToken cancellationToken) =>
-        StartAsync(run, clients, patience, configuration: null, cancellationToken);
+    public static Task<TransactionRun> StartAsync(
+        FaultRun run,
+        int clients,
+        ClientPatience patience,
+        CancellationToken cancellationToken
+    ) => StartAsync(run, clients, patience, configuration: null, cancellationToken);
 
     /// <summary>The same with another configuration of the keyspaces, as JSON.</summary>
-    public static async Task<TransactionRun> StartAsync(FaultRun run, int clients, ClientPatience patience, string? configuration, CancellationToken cancellationToken)
+    public static async Task<TransactionRun> StartAsync(
+        FaultRun run,
+        int clients,
+        ClientPatience patience,
+        string? configuration,
+        CancellationToken cancellationToken
+    )
     {
         var load = new TransactionLoad(run.Cluster.Nodes, run.History, cancellationToken);
         load.Calls.Patience = ClientPatience.Unhurried;
         await load.PrepareAsync(configuration);
         load.Calls.Patience = patience;
-        var feed = await FeedReader.StartAsync(run.Cluster.Nodes, TransactionLoad.Lists, run.History, cancellationToken);
+        var feed = await FeedReader.StartAsync(
+            run.Cluster.Nodes,
+            TransactionLoad.Lists,
+            run.History,
+            cancellationToken
+        );
         load.Start(clients);
         return new TransactionRun(run, load, feed);
     }
@@ -46,11 +63,17 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
         return run.UntilAsync(() => load.Counted.Count > counted + 2, "nobody counts the money");
     }
 
-    /// <summary>Ends the transactions. No intent is left, no money is made, no anomaly was seen, and the feed had every change once.</summary>
+    /// <summary>
+    /// Ends the transactions. No intent is left, no money is made, no anomaly was seen, and the feed had every change
+    /// once.
+    /// </summary>
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
         await run.UntilAsync(() => !load.Counted.IsEmpty, "nobody has counted the money");
-        await run.UntilAsync(() => load.History.Snapshot().Any(transaction => transaction.Outcome == Histories.OperationOutcome.Ok), "no transaction over lists has committed");
+        await run.UntilAsync(
+            () => load.History.Snapshot().Any(transaction => transaction.Outcome == Histories.OperationOutcome.Ok),
+            "no transaction over lists has committed"
+        );
         await load.StopAsync();
         await SettledAsync(run.History.Now, cancellationToken);
         await JudgeAsync(cancellationToken);
@@ -67,21 +90,34 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
     {
         while (true)
         {
-            var undecided = (await Task.WhenAll(run.Cluster.Nodes.Select(node => UndecidedAsync(node, cancellationToken)))).Sum();
+            var undecided = (
+                await Task.WhenAll(run.Cluster.Nodes.Select(node => UndecidedAsync(node, cancellationToken)))
+            ).Sum();
             if (undecided == 0)
                 break;
-            Assert.True(run.History.Now - stopped < Hanging.Limit, $"{undecided} transactions are still undecided {(run.History.Now - stopped).TotalSeconds:0} s after the load");
+            Assert.True(
+                run.History.Now - stopped < Hanging.Limit,
+                $"{undecided} transactions are still undecided {(run.History.Now - stopped).TotalSeconds:0} "
+                    + "s after the load"
+            );
             await Task.Delay(100, cancellationToken); // between two questions to other processes
         }
 
         Report.Say($"no intent is left {(run.History.Now - stopped).TotalMilliseconds:0} ms after the load");
-        Promised.Within(TransactionLoad.ToldWithin + run.StalledSince(stopped), run.History.Now - stopped, "deciding every transaction");
+        Promised.Within(
+            TransactionLoad.ToldWithin + run.StalledSince(stopped),
+            run.History.Now - stopped,
+            "deciding every transaction"
+        );
     }
 
     private async Task<int> UndecidedAsync(ClusterNode node, CancellationToken cancellationToken)
     {
         var metrics = await run.Cluster.Http.GetStringAsync(new Uri($"{node.Url}/metrics"), cancellationToken);
-        var lines = metrics.Split('\n').Where(line => line.StartsWith("graindb_txn_undecided", StringComparison.Ordinal)).ToList();
+        var lines = metrics
+            .Split('\n')
+            .Where(line => line.StartsWith("graindb_txn_undecided", StringComparison.Ordinal))
+            .ToList();
         Assert.NotEmpty(lines);
         return lines.Sum(line => int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture));
     }
@@ -89,17 +125,29 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
     private async Task JudgeAsync(CancellationToken cancellationToken)
     {
         var transactions = load.History.Snapshot();
-        var committed = transactions.Where(transaction => transaction.Outcome == Histories.OperationOutcome.Ok).ToList();
-        Report.Say($"{transactions.Count} transactions over lists, {committed.Count} committed, "
-            + $"{transactions.Count(transaction => transaction.Outcome == Histories.OperationOutcome.Unknown)} never told; {load.Counted.Count} counts; "
-            + $"longest unknown {load.LongestUnknown.TotalSeconds:0.0} s; answers {load.Summary}");
+        var committed = transactions
+            .Where(transaction => transaction.Outcome == Histories.OperationOutcome.Ok)
+            .ToList();
+        Report.Say(
+            $"{transactions.Count} transactions over lists, {committed.Count} committed, "
+                + $"{transactions.Count(transaction => transaction.Outcome == Histories.OperationOutcome.Unknown)} "
+                + $"never told; {load.Counted.Count} counts; longest unknown {load.LongestUnknown.TotalSeconds:0.0} s; "
+                + $"answers {load.Summary}"
+        );
         Assert.NotEmpty(committed);
         Assert.NotEmpty(load.Counted);
         Assert.DoesNotContain(transactions, transaction => transaction.Outcome == Histories.OperationOutcome.Unknown);
         Promised.Within(TransactionLoad.ToldWithin, load.LongestUnknown, "telling what became of a transaction");
-        Assert.Empty(AccountsChecker.Check(load.Counted, load.Accounts, load.Accounts.Count * TransactionLoad.Balance).Take(ShownViolations));
+        Assert.Empty(
+            AccountsChecker
+                .Check(load.Counted, load.Accounts, load.Accounts.Count * TransactionLoad.Balance)
+                .Take(ShownViolations)
+        );
         var anomalies = AppendChecker.Check(transactions, isRealTime: true);
-        Assert.True(anomalies.Count == 0, $"{anomalies.Count} anomalies:\n{string.Join('\n', anomalies.Take(ShownViolations))}");
+        Assert.True(
+            anomalies.Count == 0,
+            $"{anomalies.Count} anomalies:\n{string.Join('\n', anomalies.Take(ShownViolations))}"
+        );
         await JudgeFeedAsync(committed, cancellationToken);
     }
 
@@ -110,7 +158,10 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
         var waited = run.History.Now;
         while (string.CompareOrdinal(feed.Complete, last) < 0 && !feed.HasEnded)
         {
-            Assert.True(run.History.Now - waited < Hanging.Limit, $"the feed is complete up to {feed.Complete}, the last commit was at {last}");
+            Assert.True(
+                run.History.Now - waited < Hanging.Limit,
+                $"the feed is complete up to {feed.Complete}, the last commit was at {last}"
+            );
             await Task.Delay(50, cancellationToken); // between two questions to other processes
         }
 
@@ -119,12 +170,21 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
         Assert.True(wrong.Count == 0, string.Join('\n', wrong.Take(ShownViolations)));
         var keys = committed.SelectMany(transaction => transaction.Steps).Select(step => step.Key).ToHashSet();
         var there = new System.Collections.Concurrent.ConcurrentBag<(string Key, string Version)>();
-        await System.Threading.Tasks.Parallel.ForEachAsync(keys, new ParallelOptions { MaxDegreeOfParallelism = Parallel, CancellationToken = cancellationToken }, async (key, token) =>
-        {
-            var history = await run.Cluster.Http.GetStringAsync(new Uri($"{run.Cluster.Nodes[0].Url}/v1/history/{TransactionLoad.Lists}/{key}"), token);
-            foreach (var version in JsonDocument.Parse(history).RootElement.GetProperty("versions").EnumerateArray())
-                there.Add((key, version.GetProperty("version").GetString()!));
-        });
+        await System.Threading.Tasks.Parallel.ForEachAsync(
+            keys,
+            new ParallelOptions { MaxDegreeOfParallelism = Parallel, CancellationToken = cancellationToken },
+            async (key, token) =>
+            {
+                var history = await run.Cluster.Http.GetStringAsync(
+                    new Uri($"{run.Cluster.Nodes[0].Url}/v1/history/{TransactionLoad.Lists}/{key}"),
+                    token
+                );
+                foreach (
+                    var version in JsonDocument.Parse(history).RootElement.GetProperty("versions").EnumerateArray()
+                )
+                    there.Add((key, version.GetProperty("version").GetString()!));
+            }
+        );
         Assert.Equal(changes.Count, changes.Distinct().Count());
         Assert.Empty(there.Except(changes).Take(ShownViolations));
         Assert.Empty(changes.Except(there).Take(ShownViolations));

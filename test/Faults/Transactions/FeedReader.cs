@@ -5,8 +5,9 @@ using GrainDb.Faults.Recording;
 namespace GrainDb.Faults.Transactions;
 
 /// <summary>
-/// Reads the feed of a keyspace and is restarted every second, each time through another node and from a cursor a little before the last one that it got, as a
-/// reader does that died before it noted it. What it then gets twice it tells by the cursor.
+/// Reads the feed of a keyspace and is restarted every second, each time through another node and from a cursor a
+/// little before the last one that it got, as a reader does that died before it noted it. What it then gets twice it
+/// tells by the cursor.
 /// </summary>
 internal sealed class FeedReader : IAsyncDisposable
 {
@@ -44,7 +45,12 @@ internal sealed class FeedReader : IAsyncDisposable
     public bool HasEnded => _reading.IsCompleted;
 
     /// <summary>Begins behind everything that is there.</summary>
-    public static async Task<FeedReader> StartAsync(IReadOnlyList<ClusterNode> nodes, string keyspace, History clock, CancellationToken cancellationToken)
+    public static async Task<FeedReader> StartAsync(
+        IReadOnlyList<ClusterNode> nodes,
+        string keyspace,
+        History clock,
+        CancellationToken cancellationToken
+    )
     {
         using var calls = new TransactionCalls { Patience = ClientPatience.Unhurried };
         var now = await calls.SendAsync(HttpMethod.Get, nodes[0], $"watch/{keyspace}?wait=0s", cancellationToken);
@@ -52,7 +58,10 @@ internal sealed class FeedReader : IAsyncDisposable
     }
 
     /// <summary>Every change once; and what was wrong with how they came.</summary>
-    public async Task<(IReadOnlyCollection<(string Key, string Version)> Changes, IReadOnlyList<string> Wrong)> StopAsync()
+    public async Task<(
+        IReadOnlyCollection<(string Key, string Version)> Changes,
+        IReadOnlyList<string> Wrong
+    )> StopAsync()
     {
         await _stop.CancelAsync();
         await _reading;
@@ -75,7 +84,12 @@ internal sealed class FeedReader : IAsyncDisposable
             var born = _clock.Now;
             while (!_stop.IsCancellationRequested && _clock.Now - born < Life)
             {
-                var page = await _calls.SendAsync(HttpMethod.Get, _nodes[node % _nodes.Count], $"watch/{_keyspace}?from={cursor}&wait=300ms", CancellationToken.None);
+                var page = await _calls.SendAsync(
+                    HttpMethod.Get,
+                    _nodes[node % _nodes.Count],
+                    $"watch/{_keyspace}?from={cursor}&wait=300ms",
+                    CancellationToken.None
+                );
                 if (!page.IsDone)
                 {
                     if (page.Said.StartsWith('4'))

@@ -20,7 +20,9 @@ internal sealed record Answer(OperationOutcome Outcome, string Said, JsonElement
     public string Text(string member) => Body.GetProperty(member).GetString()!;
 }
 
-/// <summary>Requests of the transactions' clients. What a problem document says about the outcome is taken down as it is.</summary>
+/// <summary>
+/// Requests of the transactions' clients. What a problem document says about the outcome is taken down as it is.
+/// </summary>
 internal sealed class TransactionCalls : IDisposable
 {
     private readonly SocketsHttpHandler _connections = new();
@@ -30,17 +32,32 @@ internal sealed class TransactionCalls : IDisposable
 
     public ClientPatience Patience { get; set; } = ClientPatience.Default;
 
-    public async Task<Answer> SendAsync(HttpMethod method, ClusterNode node, string path, string? body, string? idempotencyKey, CancellationToken cancellationToken)
+    public async Task<Answer> SendAsync(
+        HttpMethod method,
+        ClusterNode node,
+        string path,
+        string? body,
+        string? idempotencyKey,
+        CancellationToken cancellationToken
+    )
     {
         using var request = new HttpRequestMessage(method, new Uri($"{node.Url}/v1/{path}"));
-        request.Headers.TryAddWithoutValidation("GrainDb-Timeout", Patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture));
+        request.Headers.TryAddWithoutValidation(
+            "GrainDb-Timeout",
+            Patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture)
+        );
         if (idempotencyKey is not null)
             request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
-        // .NET's client sends a POST without a body again by itself when the connection ends before the answer, and then says that it could not connect: the first may have been served.
+        // .NET's client sends a POST without a body again by itself when the connection ends before the answer, and
+        // then says that it could not connect: the first may have been served.
         if (method == HttpMethod.Post)
             body ??= "{}";
         if (body is not null)
-            request.Content = new StringContent(body, Encoding.UTF8, body.StartsWith('{') ? "application/json" : "text/plain");
+            request.Content = new StringContent(
+                body,
+                Encoding.UTF8,
+                body.StartsWith('{') ? "application/json" : "text/plain"
+            );
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(Patience.Client);
         try
@@ -62,8 +79,12 @@ internal sealed class TransactionCalls : IDisposable
         }
     }
 
-    public Task<Answer> SendAsync(HttpMethod method, ClusterNode node, string path, CancellationToken cancellationToken) =>
-        SendAsync(method, node, path, body: null, idempotencyKey: null, cancellationToken);
+    public Task<Answer> SendAsync(
+        HttpMethod method,
+        ClusterNode node,
+        string path,
+        CancellationToken cancellationToken
+    ) => SendAsync(method, node, path, body: null, idempotencyKey: null, cancellationToken);
 
     public void Dispose()
     {
@@ -79,8 +100,10 @@ internal sealed class TransactionCalls : IDisposable
             return new Answer(OperationOutcome.Applied, status, default);
         if (type is not ("application/json" or "application/problem+json"))
             return new Answer(
-                answer.IsSuccessStatusCode ? OperationOutcome.Applied : OperationOutcome.Unknown, status,
-                JsonSerializer.SerializeToElement(await answer.Content.ReadAsStringAsync(cancellationToken)));
+                answer.IsSuccessStatusCode ? OperationOutcome.Applied : OperationOutcome.Unknown,
+                status,
+                JsonSerializer.SerializeToElement(await answer.Content.ReadAsStringAsync(cancellationToken))
+            );
         var body = await answer.Content.ReadFromJsonAsync<JsonElement>(cancellationToken);
         if (answer.IsSuccessStatusCode)
             return new Answer(OperationOutcome.Applied, status, body);

@@ -8,7 +8,8 @@ using GrainDb.Histories.Isolation;
 namespace GrainDb.Faults.Transactions;
 
 /// <summary>
-/// Clients that transfer money between accounts, append to lists and count the money, through all nodes, each keyspace with ranges of its own. A client stays with a node until that one fails it.
+/// Clients that transfer money between accounts, append to lists and count the money, through all nodes, each keyspace
+/// with ranges of its own. A client stays with a node until that one fails it.
 /// </summary>
 internal sealed class TransactionLoad : IAsyncDisposable
 {
@@ -17,7 +18,9 @@ internal sealed class TransactionLoad : IAsyncDisposable
     public const int Ranges = 6;
     public const long Balance = 1_000;
 
-    /// <summary>Promised: a transaction of unknown outcome can be asked for, and the truth is told, within this.</summary>
+    /// <summary>
+    /// Promised: a transaction of unknown outcome can be asked for, and the truth is told, within this.
+    /// </summary>
     public static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(50);
@@ -46,7 +49,12 @@ internal sealed class TransactionLoad : IAsyncDisposable
 
     public ConcurrentQueue<AccountsSeen> Counted { get; } = new();
 
-    public IReadOnlyList<string> Accounts { get; } = [.. Enumerable.Range(0, 100).Select(account => string.Create(CultureInfo.InvariantCulture, $"{account % Ranges}/a{account:00}"))];
+    public IReadOnlyList<string> Accounts { get; } =
+    [
+        .. Enumerable
+            .Range(0, 100)
+            .Select(account => string.Create(CultureInfo.InvariantCulture, $"{account % Ranges}/a{account:00}")),
+    ];
 
     public bool IsStopping => _stop.IsCancellationRequested;
 
@@ -61,7 +69,11 @@ internal sealed class TransactionLoad : IAsyncDisposable
     }
 
     /// <summary>How often each kind of answer was given.</summary>
-    public string Summary => string.Join(", ", _answers.OrderByDescending(answer => answer.Value).Select(answer => $"{answer.Value} x {answer.Key}"));
+    public string Summary =>
+        string.Join(
+            ", ",
+            _answers.OrderByDescending(answer => answer.Value).Select(answer => $"{answer.Value} x {answer.Key}")
+        );
 
     /// <summary>The kinds of answers that were given.</summary>
     public IEnumerable<string> Answers => _answers.Keys;
@@ -74,10 +86,19 @@ internal sealed class TransactionLoad : IAsyncDisposable
         foreach (var keyspace in new[] { Bank, Lists })
         {
             var cuts = JsonSerializer.Serialize(Enumerable.Range(1, Ranges - 1).Select(range => $"{range}/"));
-            Require(await SendAsync(HttpMethod.Put, 0, $"keyspaces/{keyspace}", configuration ?? $$"""{"replicationFactor":3,"splitKeys":{{cuts}}}"""));
+            Require(
+                await SendAsync(
+                    HttpMethod.Put,
+                    0,
+                    $"keyspaces/{keyspace}",
+                    configuration ?? $$"""{"replicationFactor":3,"splitKeys":{{cuts}}}"""
+                )
+            );
         }
 
-        var puts = Accounts.Select(account => $$$"""{"put":{"keyspace":"{{{Bank}}}","key":"{{{account}}}","value":"{{{Balance}}}"}}""");
+        var puts = Accounts.Select(account =>
+            $$$"""{"put":{"keyspace":"{{{Bank}}}","key":"{{{account}}}","value":"{{{Balance}}}"}}"""
+        );
         Require(await SendAsync(HttpMethod.Post, 0, "transact", $$"""{"writes":[{{string.Join(',', puts)}}]}"""));
     }
 
@@ -90,14 +111,18 @@ internal sealed class TransactionLoad : IAsyncDisposable
         for (var client = 0; client < clients; client++)
         {
             var number = client;
-            _clients.Add(Task.Run(
-                () => (number % 16) switch
-                {
-                    < 7 => RunAsync(number, new TransferClient(this, number).TransferAsync),
-                    < 14 => RunAsync(number, new ListClient(this, number).AppendAsync),
-                    _ => RunAsync(number, new CountingClient(this, number).CountAsync),
-                },
-                CancellationToken.None));
+            _clients.Add(
+                Task.Run(
+                    () =>
+                        (number % 16) switch
+                        {
+                            < 7 => RunAsync(number, new TransferClient(this, number).TransferAsync),
+                            < 14 => RunAsync(number, new ListClient(this, number).AppendAsync),
+                            _ => RunAsync(number, new CountingClient(this, number).CountAsync),
+                        },
+                    CancellationToken.None
+                )
+            );
         }
     }
 
@@ -115,14 +140,29 @@ internal sealed class TransactionLoad : IAsyncDisposable
         _stop.Dispose();
     }
 
-    public async Task<Answer> SendAsync(HttpMethod method, int node, string path, string? body = null, string? idempotencyKey = null)
+    public async Task<Answer> SendAsync(
+        HttpMethod method,
+        int node,
+        string path,
+        string? body = null,
+        string? idempotencyKey = null
+    )
     {
-        var answer = await Calls.SendAsync(method, _nodes[node % _nodes.Count], path, body, idempotencyKey, _cancellationToken);
+        var answer = await Calls.SendAsync(
+            method,
+            _nodes[node % _nodes.Count],
+            path,
+            body,
+            idempotencyKey,
+            _cancellationToken
+        );
         _answers.AddOrUpdate(answer.Said, 1, (_, count) => count + 1);
         return answer;
     }
 
-    /// <summary>Asks every node in turn what became of a transaction until one tells. Null: nobody did in time.</summary>
+    /// <summary>
+    /// Asks every node in turn what became of a transaction until one tells. Null: nobody did in time.
+    /// </summary>
     public async Task<(bool IsCommitted, string? Timestamp)?> TellAsync(string transaction, int node)
     {
         var since = Clock.Now;
@@ -134,8 +174,7 @@ internal sealed class TransactionLoad : IAsyncDisposable
             if (answer.IsDone && answer.Text("status") == "committed")
                 return Told(since, (true, answer.Text("commitTimestamp")));
             await Task.Delay(PauseBetweenQuestions, _cancellationToken); // between two questions to other processes
-        }
-        while (Clock.Now - since < Hanging.Limit);
+        } while (Clock.Now - since < Hanging.Limit);
 
         Told(since, default);
         return null;
@@ -170,7 +209,8 @@ internal sealed class TransactionLoad : IAsyncDisposable
         }
     }
 
-    private async Task PauseAsync(TimeSpan pause) => await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task PauseAsync(TimeSpan pause) =>
+        await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private static void Require(Answer answer)
     {

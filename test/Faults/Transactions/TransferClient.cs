@@ -4,7 +4,10 @@ using GrainDb.Faults.Recording;
 
 namespace GrainDb.Faults.Transactions;
 
-/// <summary>Transfers money between two accounts, alternately by an interactive transaction and by one request that is repeated under its key until its outcome is known.</summary>
+/// <summary>
+/// Transfers money between two accounts, alternately by an interactive transaction and by one request that is repeated
+/// under its key until its outcome is known.
+/// </summary>
 internal sealed class TransferClient(TransactionLoad load, int number)
 {
     private int _transfers;
@@ -30,7 +33,10 @@ internal sealed class TransferClient(TransactionLoad load, int number)
             return false;
         if (source < amount)
             return (await load.SendAsync(HttpMethod.Post, node, $"txn/{transaction}/rollback")).IsDone;
-        if (!await WriteAsync(node, transaction, from, source.Value - amount) || !await WriteAsync(node, transaction, to, target.Value + amount))
+        if (
+            !await WriteAsync(node, transaction, from, source.Value - amount)
+            || !await WriteAsync(node, transaction, to, target.Value + amount)
+        )
             return false;
         var committed = await load.SendAsync(HttpMethod.Post, node, $"txn/{transaction}/commit");
         if (committed.Outcome == OperationOutcome.Unknown)
@@ -68,12 +74,26 @@ internal sealed class TransferClient(TransactionLoad load, int number)
 
     private async Task<long?> ReadAsync(int node, string transaction, string account)
     {
-        var answer = await load.SendAsync(HttpMethod.Get, node, $"txn/{transaction}/kv/{TransactionLoad.Bank}/{account}");
+        var answer = await load.SendAsync(
+            HttpMethod.Get,
+            node,
+            $"txn/{transaction}/kv/{TransactionLoad.Bank}/{account}"
+        );
         return answer.IsDone ? ToBalance(answer) : null;
     }
 
     private async Task<bool> WriteAsync(int node, string transaction, string account, long balance) =>
-        (await load.SendAsync(HttpMethod.Put, node, $"txn/{transaction}/kv/{TransactionLoad.Bank}/{account}", balance.ToString(CultureInfo.InvariantCulture))).IsDone;
+        (
+            await load.SendAsync(
+                HttpMethod.Put,
+                node,
+                $"txn/{transaction}/kv/{TransactionLoad.Bank}/{account}",
+                balance.ToString(CultureInfo.InvariantCulture)
+            )
+        ).IsDone;
 
-    private static long ToBalance(Answer answer) => answer.Body.ValueKind == JsonValueKind.String ? long.Parse(answer.Body.GetString()!, CultureInfo.InvariantCulture) : answer.Body.GetInt64();
+    private static long ToBalance(Answer answer) =>
+        answer.Body.ValueKind == JsonValueKind.String
+            ? long.Parse(answer.Body.GetString()!, CultureInfo.InvariantCulture)
+            : answer.Body.GetInt64();
 }

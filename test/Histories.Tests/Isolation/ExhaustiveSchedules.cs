@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Histories.Tests.Isolation;
 
 /// <summary>
-/// Isolation by its definition, with no cleverness: every order of snapshots and commits, and every subset of the unknown transactions, is tried;
-/// those that did not commit still read from a snapshot. For histories of a few transactions.
+/// Isolation by its definition, with no cleverness: every order of snapshots and commits, and every subset of the
+/// unknown transactions, is tried; those that did not commit still read from a snapshot. For histories of a few
+/// transactions.
 /// </summary>
 internal sealed class ExhaustiveSchedules
 {
@@ -25,11 +26,28 @@ internal sealed class ExhaustiveSchedules
     public static bool IsPossible(IReadOnlyList<ClientTransaction> transactions, bool isRealTime)
     {
         var unknown = transactions.Where(transaction => transaction.Outcome == OperationOutcome.Unknown).ToList();
-        return Enumerable.Range(0, 1 << unknown.Count).Any(subset => new ExhaustiveSchedules(
-            [.. transactions.Select(transaction => transaction.Outcome == OperationOutcome.Ok || (unknown.IndexOf(transaction) is >= 0 and var i && (subset & (1 << i)) != 0)
-                ? transaction with { Outcome = OperationOutcome.Ok }
-                : transaction with { Outcome = OperationOutcome.NotApplied, Isolation = IsolationLevel.Snapshot })],
-            isRealTime).Search(1));
+        return Enumerable
+            .Range(0, 1 << unknown.Count)
+            .Any(subset =>
+                new ExhaustiveSchedules(
+                    [
+                        .. transactions.Select(transaction =>
+                            transaction.Outcome == OperationOutcome.Ok
+                            || (unknown.IndexOf(transaction) is >= 0 and var i && (subset & (1 << i)) != 0)
+                                ? transaction with
+                                {
+                                    Outcome = OperationOutcome.Ok,
+                                }
+                                : transaction with
+                                {
+                                    Outcome = OperationOutcome.NotApplied,
+                                    Isolation = IsolationLevel.Snapshot,
+                                }
+                        ),
+                    ],
+                    isRealTime
+                ).Search(1)
+            );
     }
 
     private bool Search(long now)
@@ -71,8 +89,12 @@ internal sealed class ExhaustiveSchedules
         return false;
     }
 
-    private bool MayBegin(int i) => !_isRealTime || _transactions[i].IsStaleRead
-        || !Enumerable.Range(0, _transactions.Count).Any(j => !_ended[j] && _transactions[j].Returned < _transactions[i].Invoked);
+    private bool MayBegin(int i) =>
+        !_isRealTime
+        || _transactions[i].IsStaleRead
+        || !Enumerable
+            .Range(0, _transactions.Count)
+            .Any(j => !_ended[j] && _transactions[j].Returned < _transactions[i].Invoked);
 
     private bool ReadsAreRight(ClientTransaction transaction, long now)
     {
@@ -112,5 +134,9 @@ internal sealed class ExhaustiveSchedules
             versions.RemoveAll(version => version.At >= now);
     }
 
-    private long[] At(string key, long now) => _versions.TryGetValue(key, out var versions) && versions.FindLast(version => version.At <= now) is { List: { } list } ? list : [];
+    private long[] At(string key, long now) =>
+        _versions.TryGetValue(key, out var versions)
+        && versions.FindLast(version => version.At <= now) is { List: { } list }
+            ? list
+            : [];
 }

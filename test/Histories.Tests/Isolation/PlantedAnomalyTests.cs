@@ -198,7 +198,10 @@ public sealed class PlantedAnomalyTests
         Ok(ReadList("x", []));
         _transactions[1] = _transactions[1] with { Invoked = 2, Returned = 3 };
         Assert.Empty(AppendChecker.Check(_transactions, isRealTime: false));
-        Assert.Equal(["G-single-realtime"], AppendChecker.Check(_transactions, isRealTime: true).Select(anomaly => anomaly.Name));
+        Assert.Equal(
+            ["G-single-realtime"],
+            AppendChecker.Check(_transactions, isRealTime: true).Select(anomaly => anomaly.Name)
+        );
         _transactions[1] = _transactions[1] with { IsStaleRead = true };
         Assert.Empty(AppendChecker.Check(_transactions, isRealTime: true));
     }
@@ -210,7 +213,10 @@ public sealed class PlantedAnomalyTests
         _transactions[0] = _transactions[0] with { Invoked = 0, Returned = 1 };
         Ok(Append("x", 1));
         _transactions[1] = _transactions[1] with { Invoked = 2, Returned = 3 };
-        Assert.Equal(["G1c-realtime"], AppendChecker.Check(_transactions, isRealTime: true).Select(anomaly => anomaly.Name));
+        Assert.Equal(
+            ["G1c-realtime"],
+            AppendChecker.Check(_transactions, isRealTime: true).Select(anomaly => anomaly.Name)
+        );
     }
 
     [Fact]
@@ -219,9 +225,17 @@ public sealed class PlantedAnomalyTests
         Ok(Append("x", 1), Append("y", 1));
         Ok(ReadList("x", [1]), ReadList("y", []));
         var anomaly = Assert.Single(AppendChecker.Check(_transactions, isRealTime: false));
-        Assert.Contains("#1 before #0: it read y as it was before #0 (rw)", anomaly.Explanation, StringComparison.Ordinal);
+        Assert.Contains(
+            "#1 before #0: it read y as it was before #0 (rw)",
+            anomaly.Explanation,
+            StringComparison.Ordinal
+        );
         Assert.Contains("#0 before #1: #1 read its x (wr)", anomaly.Explanation, StringComparison.Ordinal);
-        Assert.Contains("#0 c snapshot { append x 1; append y 1 } committed", anomaly.Explanation, StringComparison.Ordinal);
+        Assert.Contains(
+            "#0 c snapshot { append x 1; append y 1 } committed",
+            anomaly.Explanation,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -231,13 +245,19 @@ public sealed class PlantedAnomalyTests
         Add(OperationOutcome.Ok, IsolationLevel.Snapshot, ReadValue("x", null, default), Write("x", 2));
         At(0, 10);
         At(1, 20);
-        Assert.Equal(["lost update"], RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name));
+        Assert.Equal(
+            ["lost update"],
+            RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name)
+        );
         _transactions.Clear();
         Add(OperationOutcome.Ok, IsolationLevel.Serializable, ReadValue("x", null, default), Write("y", 1));
         Add(OperationOutcome.Ok, IsolationLevel.Serializable, ReadValue("y", null, default), Write("x", 2));
         At(0, 10);
         At(1, 20);
-        Assert.Equal(["G2-item"], RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name));
+        Assert.Equal(
+            ["G2-item"],
+            RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name)
+        );
         Assert.Empty(RegisterChecker.Check(_transactions, IsolationLevel.Snapshot, isRealTime: false));
     }
 
@@ -246,9 +266,14 @@ public sealed class PlantedAnomalyTests
     {
         Add(OperationOutcome.Unknown, IsolationLevel.Snapshot, Write("x", 1), Write("y", 1));
         Add(OperationOutcome.Ok, IsolationLevel.Snapshot, ReadValue("x", 1, new(10)), ReadValue("y", null, default));
-        Assert.Equal(["G-single"], RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name));
+        Assert.Equal(
+            ["G-single"],
+            RegisterChecker.Check(_transactions, isRealTime: false).Select(anomaly => anomaly.Name)
+        );
         Add(OperationOutcome.Ok, IsolationLevel.Snapshot, ReadValue("x", 1, new(11)));
-        Assert.Contains(RegisterChecker.Check(_transactions, isRealTime: false), anomaly => anomaly.Kind == AnomalyKind.IncompatibleOrder);
+        Assert.Contains(RegisterChecker.Check(_transactions, isRealTime: false), anomaly =>
+            anomaly.Kind == AnomalyKind.IncompatibleOrder
+        );
     }
 
     [Fact]
@@ -270,40 +295,118 @@ public sealed class PlantedAnomalyTests
     [Fact]
     public void A_bank_that_makes_or_loses_money()
     {
-        Assert.Empty(AccountsChecker.Check([new(new Dictionary<string, long> { ["a"] = 3, ["b"] = 7 }, default, "")], ["a", "b"], total: 10));
-        Assert.Single(AccountsChecker.Check([new(new Dictionary<string, long> { ["a"] = 4, ["b"] = 7 }, default, "")], ["a", "b"], total: 10));
-        Assert.Single(AccountsChecker.Check([new(new Dictionary<string, long> { ["a"] = -1, ["b"] = 11 }, default, "")], ["a", "b"], total: 10));
-        Assert.Single(AccountsChecker.Check([new(new Dictionary<string, long> { ["a"] = 10 }, default, "")], ["a", "b"], total: 10));
+        Assert.Empty(
+            AccountsChecker.Check(
+                [new(new Dictionary<string, long> { ["a"] = 3, ["b"] = 7 }, default, "")],
+                ["a", "b"],
+                total: 10
+            )
+        );
+        Assert.Single(
+            AccountsChecker.Check(
+                [new(new Dictionary<string, long> { ["a"] = 4, ["b"] = 7 }, default, "")],
+                ["a", "b"],
+                total: 10
+            )
+        );
+        Assert.Single(
+            AccountsChecker.Check(
+                [new(new Dictionary<string, long> { ["a"] = -1, ["b"] = 11 }, default, "")],
+                ["a", "b"],
+                total: 10
+            )
+        );
+        Assert.Single(
+            AccountsChecker.Check(
+                [new(new Dictionary<string, long> { ["a"] = 10 }, default, "")],
+                ["a", "b"],
+                total: 10
+            )
+        );
     }
 
     [Fact]
     public void A_ring_that_is_two_or_has_an_end()
     {
-        Assert.Empty(RingChecker.Check([new(new Dictionary<int, int> { [0] = 2, [2] = 1, [1] = 0 }, default, "")], nodes: 3));
-        Assert.Single(RingChecker.Check([new(new Dictionary<int, int> { [0] = 1, [1] = 0, [2] = 2 }, default, "")], nodes: 3));
+        Assert.Empty(
+            RingChecker.Check(
+                [
+                    new(
+                        new Dictionary<int, int>
+                        {
+                            [0] = 2,
+                            [2] = 1,
+                            [1] = 0,
+                        },
+                        default,
+                        ""
+                    ),
+                ],
+                nodes: 3
+            )
+        );
+        Assert.Single(
+            RingChecker.Check(
+                [
+                    new(
+                        new Dictionary<int, int>
+                        {
+                            [0] = 1,
+                            [1] = 0,
+                            [2] = 2,
+                        },
+                        default,
+                        ""
+                    ),
+                ],
+                nodes: 3
+            )
+        );
         Assert.Single(RingChecker.Check([new(new Dictionary<int, int> { [0] = 1, [1] = 2 }, default, "")], nodes: 3));
-        Assert.Single(RingChecker.Check([new(new Dictionary<int, int> { [0] = 1, [1] = 2, [2] = 1 }, default, "")], nodes: 3));
+        Assert.Single(
+            RingChecker.Check(
+                [
+                    new(
+                        new Dictionary<int, int>
+                        {
+                            [0] = 1,
+                            [1] = 2,
+                            [2] = 1,
+                        },
+                        default,
+                        ""
+                    ),
+                ],
+                nodes: 3
+            )
+        );
     }
 
     private void Ok(params TransactionStep[] steps) => Add(OperationOutcome.Ok, IsolationLevel.Snapshot, steps);
 
-    private void Aborted(params TransactionStep[] steps) => Add(OperationOutcome.NotApplied, IsolationLevel.Snapshot, steps);
+    private void Aborted(params TransactionStep[] steps) =>
+        Add(OperationOutcome.NotApplied, IsolationLevel.Snapshot, steps);
 
     /// <summary>All of them at once, so that real time says nothing.</summary>
-    private void Add(OperationOutcome outcome, IsolationLevel isolation, params TransactionStep[] steps) => _transactions.Add(new ClientTransaction
-    {
-        Number = _transactions.Count,
-        Client = "c",
-        Isolation = isolation,
-        Steps = steps,
-        Outcome = outcome,
-        Invoked = 0,
-        Returned = outcome == OperationOutcome.Unknown ? long.MaxValue : 100,
-    });
+    private void Add(OperationOutcome outcome, IsolationLevel isolation, params TransactionStep[] steps) =>
+        _transactions.Add(
+            new ClientTransaction
+            {
+                Number = _transactions.Count,
+                Client = "c",
+                Isolation = isolation,
+                Steps = steps,
+                Outcome = outcome,
+                Invoked = 0,
+                Returned = outcome == OperationOutcome.Unknown ? long.MaxValue : 100,
+            }
+        );
 
-    private void At(int number, ulong timestamp) => _transactions[number] = _transactions[number] with { CommitTimestamp = new Timestamp(timestamp) };
+    private void At(int number, ulong timestamp) =>
+        _transactions[number] = _transactions[number] with { CommitTimestamp = new Timestamp(timestamp) };
 
-    private IEnumerable<string> Names(IsolationLevel level) => AppendChecker.Check(_transactions, level, isRealTime: false).Select(anomaly => anomaly.Name).Distinct();
+    private IEnumerable<string> Names(IsolationLevel level) =>
+        AppendChecker.Check(_transactions, level, isRealTime: false).Select(anomaly => anomaly.Name).Distinct();
 
     /// <summary>The anomaly, and none but those that come with it.</summary>
     private void Finds(string name, params string[] with)

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Histories.Tests.Isolation;
 
 /// <summary>
-/// A database that keeps its promises, in a few lines: snapshots, the first committer wins, serializable transactions fail too when what they read
-/// has changed. Clients' steps interleave as chance wants it; some ends get lost on the way.
+/// A database that keeps its promises, in a few lines: snapshots, the first committer wins, serializable transactions
+/// fail too when what they read has changed. Clients' steps interleave as chance wants it; some ends get lost on the
+/// way.
 /// </summary>
 internal sealed class SnapshotDatabase
 {
@@ -67,19 +68,37 @@ internal sealed class SnapshotDatabase
     }
 
     /// <summary>The same history as that of registers that hold the last element of each list.</summary>
-    public List<ClientTransaction> AsRegisters() => _history.ConvertAll(transaction => transaction with
-    {
-        Steps = [.. transaction.Steps.Select(step => step.Kind == StepKind.Append
-            ? TransactionStep.Write(step.Key, step.Element!.Value)
-            : step.List is [.., var last] ? TransactionStep.ReadValue(step.Key, last, VersionOf(step.Key, last), step.IsScan) : TransactionStep.ReadValue(step.Key, null, default, step.IsScan))],
-    });
+    public List<ClientTransaction> AsRegisters() =>
+        _history.ConvertAll(transaction =>
+            transaction with
+            {
+                Steps =
+                [
+                    .. transaction.Steps.Select(step =>
+                        step.Kind == StepKind.Append ? TransactionStep.Write(step.Key, step.Element!.Value)
+                        : step.List is [.., var last]
+                            ? TransactionStep.ReadValue(step.Key, last, VersionOf(step.Key, last), step.IsScan)
+                        : TransactionStep.ReadValue(step.Key, null, default, step.IsScan)
+                    ),
+                ],
+            }
+        );
 
     private Timestamp VersionOf(string key, long element) =>
-        _versions.TryGetValue(key, out var versions) && versions.Find(version => version.List.Contains(element)) is { } version ? new((ulong)version.At) : default;
+        _versions.TryGetValue(key, out var versions)
+        && versions.Find(version => version.List.Contains(element)) is { } version
+            ? new((ulong)version.At)
+            : default;
 
     private Running Begin(int client, int steps)
     {
-        var transaction = new ClientTransaction { Number = _history.Count, Client = $"c{client}", Isolation = _level(_random), Invoked = _clock };
+        var transaction = new ClientTransaction
+        {
+            Number = _history.Count,
+            Client = $"c{client}",
+            Isolation = _level(_random),
+            Invoked = _clock,
+        };
         _history.Add(transaction);
         return new Running(transaction, steps);
     }
@@ -97,18 +116,32 @@ internal sealed class SnapshotDatabase
         else
         {
             current.Read.Add(key);
-            current.Steps.Add(TransactionStep.ReadList(key, [.. At(key, current.Transaction.Invoked), .. appended], isScan: _random.Next(4) == 0));
+            current.Steps.Add(
+                TransactionStep.ReadList(
+                    key,
+                    [.. At(key, current.Transaction.Invoked), .. appended],
+                    isScan: _random.Next(4) == 0
+                )
+            );
         }
     }
 
-    private IReadOnlyList<long> At(string key, long time) => _versions.TryGetValue(key, out var versions) ? versions.FindLast(version => version.At <= time)?.List ?? [] : [];
+    private IReadOnlyList<long> At(string key, long time) =>
+        _versions.TryGetValue(key, out var versions)
+            ? versions.FindLast(version => version.At <= time)?.List ?? []
+            : [];
 
     private void Commit(Running current)
     {
         var began = current.Transaction.Invoked;
         var written = current.Appended.Where(entry => entry.Value.Count > 0).ToList();
-        var isRefused = written.Exists(entry => IsChanged(entry.Key, began))
-            || (current.Transaction.Isolation == IsolationLevel.Serializable && written.Count > 0 && current.Read.Any(key => IsChanged(key, began)));
+        var isRefused =
+            written.Exists(entry => IsChanged(entry.Key, began))
+            || (
+                current.Transaction.Isolation == IsolationLevel.Serializable
+                && written.Count > 0
+                && current.Read.Any(key => IsChanged(key, began))
+            );
         var getsLost = _random.NextDouble() < _unknown;
         if (!isRefused && !(getsLost && _random.Next(2) == 0))
         {
@@ -123,11 +156,15 @@ internal sealed class SnapshotDatabase
         _history[current.Transaction.Number] = current.Transaction with
         {
             Steps = current.Steps,
-            Outcome = getsLost ? OperationOutcome.Unknown : isRefused ? OperationOutcome.NotApplied : OperationOutcome.Ok,
+            Outcome =
+                getsLost ? OperationOutcome.Unknown
+                : isRefused ? OperationOutcome.NotApplied
+                : OperationOutcome.Ok,
             Returned = getsLost ? long.MaxValue : _clock,
             CommitTimestamp = getsLost || isRefused ? default : new Timestamp((ulong)_clock),
         };
     }
 
-    private bool IsChanged(string key, long since) => _versions.TryGetValue(key, out var versions) && versions[^1].At > since;
+    private bool IsChanged(string key, long since) =>
+        _versions.TryGetValue(key, out var versions) && versions[^1].At > since;
 }

@@ -10,8 +10,8 @@ namespace GrainDb.Histories.Isolation;
 public sealed record AccountsSeen(IReadOnlyDictionary<string, long> Balances, Timestamp At, string Note);
 
 /// <summary>
-/// A bank whose transfers move money between accounts and never make any: every snapshot of all accounts has the same sum, and no account goes
-/// below zero where transfers check for that.
+/// A bank whose transfers move money between accounts and never make any: every snapshot of all accounts has the same
+/// sum, and no account goes below zero where transfers check for that.
 /// </summary>
 public static class AccountsChecker
 {
@@ -19,7 +19,11 @@ public static class AccountsChecker
     /// <param name="snapshots">What transactions saw.</param>
     /// <param name="accounts">All accounts.</param>
     /// <param name="total">The money that there is.</param>
-    public static IEnumerable<Violation> Check(IEnumerable<AccountsSeen> snapshots, IReadOnlyCollection<string> accounts, long total)
+    public static IEnumerable<Violation> Check(
+        IEnumerable<AccountsSeen> snapshots,
+        IReadOnlyCollection<string> accounts,
+        long total
+    )
     {
         ArgumentNullException.ThrowIfNull(snapshots);
         ArgumentNullException.ThrowIfNull(accounts);
@@ -35,6 +39,10 @@ public static class AccountsChecker
         }
     }
 
-    private static string Show(AccountsSeen snapshot) => string.Create(
-        CultureInfo.InvariantCulture, $"{string.Join(", ", snapshot.Balances.Select(balance => $"{balance.Key}={balance.Value}"))} at {snapshot.At}: {snapshot.Note}");
+    private static string Show(AccountsSeen snapshot) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{string.Join(", ", snapshot.Balances.Select(balance => $"{balance.Key}={balance.Value}"))} "
+                + $"at {snapshot.At}: {snapshot.Note}"
+        );
 }

@@ -3,11 +3,15 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Histories.Isolation;
 
 /// <summary>
-/// Whether a history of transactions that append to lists and read them keeps the promises of its isolation levels, in the manner of Elle (Kingsbury
-/// and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations", 2020). A list that is read shows the order of all versions
-/// before it. From the orders follow the dependencies between transactions, and from a cycle of those that there are no points in time at which the transactions could
+/// Whether a history of transactions that append to lists and read them keeps the promises of its isolation levels, in
+/// the manner of Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations",
+/// 2020). A list that is read shows the order of all versions before it. From the orders follow the dependencies
+/// between transactions, and from a cycle of those that there are no points in time at which the transactions could
 /// have seen and done what they did.
-/// <para>A transaction of unknown outcome counts as committed when somebody saw a write of it, and else, like one that aborted, as one that read only.</para>
+/// <para>
+/// A transaction of unknown outcome counts as committed when somebody saw a write of it, and else, like one that
+/// aborted, as one that read only.
+/// </para>
 /// </summary>
 public static class AppendChecker
 {
@@ -30,6 +34,9 @@ public static class AppendChecker
     /// <param name="transactions">All transactions.</param>
     /// <param name="level">The level.</param>
     /// <param name="isRealTime">Whether one that began after another had ended must come after it.</param>
-    public static IReadOnlyList<Anomaly> Check(IReadOnlyList<ClientTransaction> transactions, IsolationLevel level, bool isRealTime) =>
-        Check(transactions.HeldTo(level), isRealTime);
+    public static IReadOnlyList<Anomaly> Check(
+        IReadOnlyList<ClientTransaction> transactions,
+        IsolationLevel level,
+        bool isRealTime
+    ) => Check(transactions.HeldTo(level), isRealTime);
 }

@@ -5,7 +5,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Histories.Isolation;
 
-/// <summary>One transaction as its client saw it. A single read or write outside of one is a serializable transaction of one key.</summary>
+/// <summary>
+/// One transaction as its client saw it. A single read or write outside of one is a serializable transaction of one
+/// key.
+/// </summary>
 public sealed record ClientTransaction
 {
     /// <summary>Place in the history's order of beginnings.</summary>
@@ -16,7 +19,10 @@ public sealed record ClientTransaction
     /// <summary>What was asked for.</summary>
     public required IsolationLevel Isolation { get; init; }
 
-    /// <summary>In their order, each with the answer; of a transaction that got stuck those that were answered, and all its writes.</summary>
+    /// <summary>
+    /// In their order, each with the answer; of a transaction that got stuck those that were answered, and all its
+    /// writes.
+    /// </summary>
     public IReadOnlyList<TransactionStep> Steps { get; init; } = [];
 
     /// <summary>When it began, in any unit of a clock that all clients share.</summary>
@@ -25,13 +31,18 @@ public sealed record ClientTransaction
     /// <summary>When its end was acknowledged; a transaction of unknown outcome has none.</summary>
     public long Returned { get; init; } = long.MaxValue;
 
-    /// <summary><see cref="OperationOutcome.Ok"/> when committed, <see cref="OperationOutcome.NotApplied"/> when certainly aborted.</summary>
+    /// <summary>
+    /// <see cref="OperationOutcome.Ok"/> when committed, <see cref="OperationOutcome.NotApplied"/> when certainly
+    /// aborted.
+    /// </summary>
     public OperationOutcome Outcome { get; init; }
 
     /// <summary>Of a committed transaction that wrote: the version of all it wrote; zero when nobody said.</summary>
     public Timestamp CommitTimestamp { get; init; }
 
-    /// <summary>Whether it asked for an old snapshot or a stale replica, so that it need not see the newest state.</summary>
+    /// <summary>
+    /// Whether it asked for an old snapshot or a stale replica, so that it need not see the newest state.
+    /// </summary>
     public bool IsStaleRead { get; init; }
 
     /// <summary>The transaction's name in the database, and who answered, for a person.</summary>
@@ -40,15 +51,19 @@ public sealed record ClientTransaction
     public override string ToString()
     {
         var text = new StringBuilder().Append(
-            CultureInfo.InvariantCulture, $"#{Number} "
-            + $"{Client}{(Isolation == IsolationLevel.Serializable ? " serializable" : " snapshot")}{(IsStaleRead ? " stale" : "")} {{ ");
+            CultureInfo.InvariantCulture,
+            $"#{Number} {Client}{(Isolation == IsolationLevel.Serializable ? " serializable" : " snapshot")}"
+                + $"{(IsStaleRead ? " stale" : "")} {{ "
+        );
         text.AppendJoin("; ", Steps);
-        text.Append(Outcome switch
-        {
-            OperationOutcome.Ok => CommitTimestamp.IsZero ? " } committed" : $" }} committed at {CommitTimestamp}",
-            OperationOutcome.Unknown => " } unknown",
-            _ => " } aborted",
-        });
+        text.Append(
+            Outcome switch
+            {
+                OperationOutcome.Ok => CommitTimestamp.IsZero ? " } committed" : $" }} committed at {CommitTimestamp}",
+                OperationOutcome.Unknown => " } unknown",
+                _ => " } aborted",
+            }
+        );
         text.Append(CultureInfo.InvariantCulture, $" [{Invoked}, {(Returned == long.MaxValue ? "…" : Returned)}]");
         return Note is null ? text.ToString() : text.Append(CultureInfo.InvariantCulture, $" {Note}").ToString();
     }

@@ -2,7 +2,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Histories.Isolation;
 
-/// <summary>What follows from the orders of versions, however those were found: dependencies, and the cycles of them that no isolation level in question permits.</summary>
+/// <summary>
+/// What follows from the orders of versions, however those were found: dependencies, and the cycles of them that no
+/// isolation level in question permits.
+/// </summary>
 internal static class CycleAnomalies
 {
     /// <param name="nodes">The transactions that count.</param>
@@ -20,6 +23,8 @@ internal static class CycleAnomalies
     }
 
     /// <summary>The same transactions as if all had asked for one level.</summary>
-    public static IReadOnlyList<ClientTransaction> HeldTo(this IReadOnlyList<ClientTransaction> transactions, IsolationLevel level) =>
-        [.. transactions.Select(transaction => transaction with { Isolation = level })];
+    public static IReadOnlyList<ClientTransaction> HeldTo(
+        this IReadOnlyList<ClientTransaction> transactions,
+        IsolationLevel level
+    ) => [.. transactions.Select(transaction => transaction with { Isolation = level })];
 }

@@ -1,8 +1,8 @@
 namespace GrainDb.Histories.Isolation;
 
 /// <summary>
-/// Cycles of a dependency graph, the worst kind first, each as short as a bounded search finds it. Without cycles its time is linear in the
-/// graph's size.
+/// Cycles of a dependency graph, the worst kind first, each as short as a bounded search finds it. Without cycles its
+/// time is linear in the graph's size.
 /// </summary>
 internal sealed class CycleSearch(DependencyGraph graph)
 {
@@ -26,7 +26,11 @@ internal sealed class CycleSearch(DependencyGraph graph)
         foreach (var time in new[] { DependencyKind.None, DependencyKind.RealTime })
         {
             const DependencyKind Forward = DependencyKind.Write | DependencyKind.Read | DependencyKind.Own;
-            Search(DependencyKind.Write | DependencyKind.Own | time, time == DependencyKind.None ? DependencyKind.Write : time, found);
+            Search(
+                DependencyKind.Write | DependencyKind.Own | time,
+                time == DependencyKind.None ? DependencyKind.Write : time,
+                found
+            );
             if (found.Count == 0)
                 Search(Forward | time, time == DependencyKind.None ? DependencyKind.Read : time, found);
             if (found.Count == 0)
@@ -49,7 +53,11 @@ internal sealed class CycleSearch(DependencyGraph graph)
         {
             var dependency = graph.Dependencies[i];
             var of = component[graph.Source(dependency)];
-            if ((dependency.Kind & needed) == DependencyKind.None || of < 0 || of != component[graph.Target(dependency)])
+            if (
+                (dependency.Kind & needed) == DependencyKind.None
+                || of < 0
+                || of != component[graph.Target(dependency)]
+            )
                 continue;
             if (!starts.TryGetValue(of, out var list))
                 starts.Add(of, list = []);
@@ -60,7 +68,8 @@ internal sealed class CycleSearch(DependencyGraph graph)
         foreach (var (of, list) in starts.OrderBy(pair => pair.Key).Take(MaxReported))
         {
             // One anti-dependency says more than several.
-            var shortest = needed == DependencyKind.Anti ? Shortest(list, kinds & ~DependencyKind.Anti, component, of) : null;
+            var shortest =
+                needed == DependencyKind.Anti ? Shortest(list, kinds & ~DependencyKind.Anti, component, of) : null;
             if ((shortest ?? Shortest(list, kinds, component, of)) is { } cycle)
                 found.Add(cycle);
         }
@@ -74,14 +83,19 @@ internal sealed class CycleSearch(DependencyGraph graph)
         {
             if (steps > MaxSteps || shortest is { Count: 2 })
                 break;
-            if (Through(start, kinds, component, of, ref steps) is { } cycle && (shortest is null || cycle.Count < shortest.Count))
+            if (
+                Through(start, kinds, component, of, ref steps) is { } cycle
+                && (shortest is null || cycle.Count < shortest.Count)
+            )
                 shortest = cycle;
         }
 
         return shortest;
     }
 
-    /// <summary>The shortest cycle with this dependency, the others being of these kinds; null when there is none.</summary>
+    /// <summary>
+    /// The shortest cycle with this dependency, the others being of these kinds; null when there is none.
+    /// </summary>
     private List<Dependency>? Through(int start, DependencyKind kinds, int[] component, int of, ref int steps)
     {
         var first = graph.Dependencies[start];
@@ -114,7 +128,7 @@ internal sealed class CycleSearch(DependencyGraph graph)
     private List<Dependency> Cycle(Dependency first, int from, int to)
     {
         var cycle = new List<Dependency>();
-        for (var point = to; point != from;)
+        for (var point = to; point != from; )
         {
             var dependency = graph.Dependencies[_via[point]];
             if (dependency.Kind != DependencyKind.Own)

@@ -33,10 +33,11 @@ internal enum DependencyKind : byte
 internal readonly record struct Dependency(int From, int To, DependencyKind Kind, string? Key, bool IsScan = false);
 
 /// <summary>
-/// Transactions and their dependencies as a graph of points in time. A snapshot transaction has two points, its snapshot and its commit; one that
-/// is serializable has one, since what it read still holds when it commits. What is written or had ended before leads from a commit to a snapshot;
-/// an anti-dependency leads from a snapshot to a commit. There are points in time that explain a history exactly when this graph has no cycle
-/// (Adya's start-ordered graph; Cerone and Gotsman, 2016): so a cycle needs no other test than that it is one, whatever levels are mixed in it.
+/// Transactions and their dependencies as a graph of points in time. A snapshot transaction has two points, its
+/// snapshot and its commit; one that is serializable has one, since what it read still holds when it commits. What is
+/// written or had ended before leads from a commit to a snapshot; an anti-dependency leads from a snapshot to a commit.
+/// There are points in time that explain a history exactly when this graph has no cycle (Adya's start-ordered graph;
+/// Cerone and Gotsman, 2016): so a cycle needs no other test than that it is one, whatever levels are mixed in it.
 /// </summary>
 internal sealed class DependencyGraph
 {
@@ -83,11 +84,16 @@ internal sealed class DependencyGraph
     /// <summary>Indices of the dependencies that leave a point.</summary>
     public ReadOnlySpan<int> Leaving(int point) => _out.AsSpan(_first[point], _first[point + 1] - _first[point]);
 
-    public int Source(in Dependency dependency) => dependency.Kind is DependencyKind.Anti or DependencyKind.Own ? Snapshot(dependency.From) : Commit(dependency.From);
+    public int Source(in Dependency dependency) =>
+        dependency.Kind is DependencyKind.Anti or DependencyKind.Own
+            ? Snapshot(dependency.From)
+            : Commit(dependency.From);
 
-    public int Target(in Dependency dependency) => dependency.Kind is DependencyKind.Anti or DependencyKind.Own ? Commit(dependency.To) : Snapshot(dependency.To);
+    public int Target(in Dependency dependency) =>
+        dependency.Kind is DependencyKind.Anti or DependencyKind.Own ? Commit(dependency.To) : Snapshot(dependency.To);
 
     private static int Snapshot(int transaction) => 2 * transaction;
 
-    private int Commit(int transaction) => (2 * transaction) + (Transactions[transaction].Isolation == IsolationLevel.Snapshot ? 1 : 0);
+    private int Commit(int transaction) =>
+        (2 * transaction) + (Transactions[transaction].Isolation == IsolationLevel.Snapshot ? 1 : 0);
 }

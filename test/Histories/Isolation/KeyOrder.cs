@@ -4,7 +4,10 @@ namespace GrainDb.Histories.Isolation;
 /// <param name="key">The key.</param>
 internal sealed class KeyOrder(string key)
 {
-    /// <summary>The writer of each version, by index in the graph; null for one that is not in it: aborted, or nobody. The state before all versions has none.</summary>
+    /// <summary>
+    /// The writer of each version, by index in the graph; null for one that is not in it: aborted, or nobody. The state
+    /// before all versions has none.
+    /// </summary>
     private readonly List<int?> _writers = [];
 
     private readonly List<(int Versions, int Reader, bool IsScan)> _reads = [];
@@ -13,7 +16,9 @@ internal sealed class KeyOrder(string key)
     /// <summary>The next version.</summary>
     public void Add(int? writer) => _writers.Add(writer);
 
-    /// <summary>A version that is certainly committed, but behind all that were seen, nobody knows in which order.</summary>
+    /// <summary>
+    /// A version that is certainly committed, but behind all that were seen, nobody knows in which order.
+    /// </summary>
     public void AddUnseen(int writer) => _unseen.Add(writer);
 
     /// <summary>Who read the state that so many versions make.</summary>

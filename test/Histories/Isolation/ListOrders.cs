@@ -1,6 +1,8 @@
 namespace GrainDb.Histories.Isolation;
 
-/// <summary>The order of versions of every list: the longest that was read. All others must be beginnings of it.</summary>
+/// <summary>
+/// The order of versions of every list: the longest that was read. All others must be beginnings of it.
+/// </summary>
 internal sealed class ListOrders
 {
     private readonly IReadOnlyList<ClientTransaction> _transactions;
@@ -11,7 +13,12 @@ internal sealed class ListOrders
     private readonly HashSet<(string, long)> _reported = [];
     private readonly Dictionary<string, List<Writers.Entry?>> _versions = [];
 
-    public ListOrders(IReadOnlyList<ClientTransaction> transactions, Writers writers, List<ListRead> reads, List<Anomaly> anomalies)
+    public ListOrders(
+        IReadOnlyList<ClientTransaction> transactions,
+        Writers writers,
+        List<ListRead> reads,
+        List<Anomaly> anomalies
+    )
     {
         (_transactions, _writers, _anomalies) = (transactions, writers, anomalies);
         foreach (var read in reads)
@@ -39,7 +46,9 @@ internal sealed class ListOrders
                 order.Add(version is { } writer ? nodes.Writer(writer.Transaction) : null);
         }
 
-        var seen = _longest.Values.SelectMany(read => read.List.Take(read.Length).Select(element => (read.Key, element))).ToHashSet();
+        var seen = _longest
+            .Values.SelectMany(read => read.List.Take(read.Length).Select(element => (read.Key, element)))
+            .ToHashSet();
         foreach (var (key, element, entry) in _writers.All)
         {
             if (nodes.Writer(entry.Transaction) is not { } writer || seen.Contains((key, element)))
@@ -76,7 +85,14 @@ internal sealed class ListOrders
             if (transaction.Outcome == OperationOutcome.NotApplied)
                 aborted ??= transaction;
             else if (aborted is not null)
-                _anomalies.Add(new(AnomalyKind.DirtyUpdate, IsRealTime: false, $"{element} was appended to {longest.Key} behind what an aborted transaction wrote:\n    {aborted}\n    {transaction}"));
+                _anomalies.Add(
+                    new(
+                        AnomalyKind.DirtyUpdate,
+                        IsRealTime: false,
+                        $"{element} was appended to {longest.Key} behind what an aborted transaction wrote:\n"
+                            + $"    {aborted}\n    {transaction}"
+                    )
+                );
         }
 
         return versions;
@@ -95,7 +111,14 @@ internal sealed class ListOrders
             if (isLongest)
                 continue;
             if (_reported.Add((read.Key, element)))
-                _anomalies.Add(new(AnomalyKind.IncompatibleOrder, IsRealTime: false, $"{read.Key} has two orders:\n    {_transactions[read.Transaction]}\n    {_transactions[longest.Transaction]}"));
+                _anomalies.Add(
+                    new(
+                        AnomalyKind.IncompatibleOrder,
+                        IsRealTime: false,
+                        $"{read.Key} has two orders:\n    {_transactions[read.Transaction]}\n"
+                            + $"    {_transactions[longest.Transaction]}"
+                    )
+                );
             return;
         }
 
@@ -112,11 +135,21 @@ internal sealed class ListOrders
 
         var transaction = _transactions[writer.Transaction];
         if (transaction.Outcome == OperationOutcome.NotApplied)
-            Report(AnomalyKind.AbortedRead, read, element, $"{element} in {read.Key} is of an aborted transaction:\n    {transaction}");
+            Report(
+                AnomalyKind.AbortedRead,
+                read,
+                element,
+                $"{element} in {read.Key} is of an aborted transaction:\n    {transaction}"
+            );
         else if (writer.Transaction == read.Transaction)
             Report(AnomalyKind.Internal, read, element, $"{element} was read in {read.Key} before it was appended");
         else if (isEnd && !writer.IsLast)
-            Report(AnomalyKind.IntermediateRead, read, element, $"{element} is not the last that its transaction appended to {read.Key}:\n    {transaction}");
+            Report(
+                AnomalyKind.IntermediateRead,
+                read,
+                element,
+                $"{element} is not the last that its transaction appended to {read.Key}:\n    {transaction}"
+            );
     }
 
     /// <summary>Once for each element.</summary>

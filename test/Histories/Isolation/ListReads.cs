@@ -8,7 +8,13 @@ namespace GrainDb.Histories.Isolation;
 /// <param name="List">The list as others made it.</param>
 /// <param name="Length">How much of it is meant.</param>
 /// <param name="IsScan">Whether it was scanned.</param>
-internal readonly record struct ListRead(int Transaction, string Key, IReadOnlyList<long> List, int Length, bool IsScan);
+internal readonly record struct ListRead(
+    int Transaction,
+    string Key,
+    IReadOnlyList<long> List,
+    int Length,
+    bool IsScan
+);
 
 /// <summary>Takes reads apart.</summary>
 internal static class ListReads
@@ -34,9 +40,20 @@ internal static class ListReads
                 if (step.Kind != StepKind.ReadList)
                     throw new ArgumentException($"not a step on a list: {step}", nameof(transactions));
                 var read = new ListRead(i, step.Key, step.List, step.List.Count - known.Appended.Count, step.IsScan);
-                if (read.Length < 0 || !step.List.Skip(read.Length).SequenceEqual(known.Appended) || (known.Before is { } before && !IsSame(before, read)))
+                if (
+                    read.Length < 0
+                    || !step.List.Skip(read.Length).SequenceEqual(known.Appended)
+                    || (known.Before is { } before && !IsSame(before, read))
+                )
                 {
-                    anomalies.Add(new(AnomalyKind.Internal, IsRealTime: false, $"{step} does not agree with what the transaction read and wrote before:\n    {transactions[i]}"));
+                    anomalies.Add(
+                        new(
+                            AnomalyKind.Internal,
+                            IsRealTime: false,
+                            $"{step} does not agree with what the transaction read and wrote before:\n"
+                                + $"    {transactions[i]}"
+                        )
+                    );
                     continue;
                 }
 
@@ -48,5 +65,6 @@ internal static class ListReads
         return reads;
     }
 
-    private static bool IsSame(ListRead one, ListRead other) => one.Length == other.Length && one.List.Take(one.Length).SequenceEqual(other.List.Take(other.Length));
+    private static bool IsSame(ListRead one, ListRead other) =>
+        one.Length == other.Length && one.List.Take(one.Length).SequenceEqual(other.List.Take(other.Length));
 }

@@ -3,9 +3,10 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Histories.Isolation;
 
 /// <summary>
-/// The transactions of a history by what they count for. Committed, with reads and writes: those that said so, and those of unknown outcome of which
-/// somebody saw a write. The others never were, but they may have read, and what a transaction reads comes from one snapshot whatever becomes of it: they
-/// count as snapshot transactions that only read.
+/// The transactions of a history by what they count for. Committed, with reads and writes: those that said so, and
+/// those of unknown outcome of which somebody saw a write. The others never were, but they may have read, and what a
+/// transaction reads comes from one snapshot whatever becomes of it: they count as snapshot transactions that only
+/// read.
 /// </summary>
 internal sealed class Nodes
 {

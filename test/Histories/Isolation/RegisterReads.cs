@@ -27,7 +27,11 @@ internal sealed class RegisterReads
     {
         var orders = new Dictionary<string, KeyOrder>();
         var places = new Dictionary<(string Key, long Value), int>();
-        var versions = _writers.All.Where(write => write.Entry.IsLast && !_commits[write.Entry.Transaction].IsZero && nodes.Writer(write.Entry.Transaction) is not null);
+        var versions = _writers.All.Where(write =>
+            write.Entry.IsLast
+            && !_commits[write.Entry.Transaction].IsZero
+            && nodes.Writer(write.Entry.Transaction) is not null
+        );
         foreach (var key in versions.GroupBy(write => write.Key))
         {
             var order = orders[key.Key] = new KeyOrder(key.Key);
@@ -35,7 +39,11 @@ internal sealed class RegisterReads
             foreach (var (_, value, entry) in key.OrderBy(write => _commits[write.Entry.Transaction]))
             {
                 if (_commits[entry.Transaction] == last)
-                    Report(AnomalyKind.IncompatibleOrder, entry.Transaction, $"two values of {key.Key} have version {last}");
+                    Report(
+                        AnomalyKind.IncompatibleOrder,
+                        entry.Transaction,
+                        $"two values of {key.Key} have version {last}"
+                    );
                 last = _commits[entry.Transaction];
                 order.Add(entry.Transaction);
                 places[(key.Key, value)] = ++count;
@@ -68,7 +76,11 @@ internal sealed class RegisterReads
             if (isKnown)
             {
                 if (known != step.Element)
-                    Report(AnomalyKind.Internal, index, $"{step} does not agree with what the transaction read and wrote before");
+                    Report(
+                        AnomalyKind.Internal,
+                        index,
+                        $"{step} does not agree with what the transaction read and wrote before"
+                    );
             }
             else if (step.Element is not { } value)
             {
@@ -99,12 +111,21 @@ internal sealed class RegisterReads
         if (other.Outcome == OperationOutcome.NotApplied)
             Report(AnomalyKind.AbortedRead, index, $"{step} is of an aborted transaction:\n    {other}");
         else if (!writer.IsLast)
-            Report(AnomalyKind.IntermediateRead, index, $"{step} is not the last that its transaction wrote:\n    {other}");
+            Report(
+                AnomalyKind.IntermediateRead,
+                index,
+                $"{step} is not the last that its transaction wrote:\n    {other}"
+            );
         if (_commits[writer.Transaction].IsZero)
             _commits[writer.Transaction] = step.Version;
         else if (_commits[writer.Transaction] != step.Version)
-            Report(AnomalyKind.IncompatibleOrder, index, $"{step} is of a transaction that committed at {_commits[writer.Transaction]}:\n    {other}");
+            Report(
+                AnomalyKind.IncompatibleOrder,
+                index,
+                $"{step} is of a transaction that committed at {_commits[writer.Transaction]}:\n    {other}"
+            );
     }
 
-    private void Report(AnomalyKind kind, int transaction, string what) => _anomalies.Add(new(kind, IsRealTime: false, $"{what}\n    {_transactions[transaction]}"));
+    private void Report(AnomalyKind kind, int transaction, string what) =>
+        _anomalies.Add(new(kind, IsRealTime: false, $"{what}\n    {_transactions[transaction]}"));
 }

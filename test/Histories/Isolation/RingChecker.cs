@@ -9,8 +9,9 @@ namespace GrainDb.Histories.Isolation;
 public sealed record RingSeen(IReadOnlyDictionary<int, int> Links, Timestamp At, string Note);
 
 /// <summary>
-/// FoundationDB's cycle: nodes 0 to n-1 point to one another in one ring, and every transaction swaps two neighbours by rewriting three links. Every
-/// serializable state is one ring of all nodes; a lost or torn transaction makes two rings, or an end.
+/// FoundationDB's cycle: nodes 0 to n-1 point to one another in one ring, and every transaction swaps two neighbours by
+/// rewriting three links. Every serializable state is one ring of all nodes; a lost or torn transaction makes two
+/// rings, or an end.
 /// </summary>
 public static class RingChecker
 {
@@ -27,9 +28,12 @@ public static class RingChecker
             while (visited.Add(at) && snapshot.Links.TryGetValue(at, out var next))
                 at = next;
             if (visited.Count != nodes || at != 0)
-                yield return new("ring", $"no ring of {nodes} nodes: "
-                    + $"{string.Join(", ", snapshot.Links.OrderBy(link => link.Key).Select(link => $"{link.Key}→{link.Value}"))} at {snapshot.At}: "
-                    + $"{snapshot.Note}");
+                yield return new(
+                    "ring",
+                    $"no ring of {nodes} nodes: "
+                        + $"{string.Join(", ", snapshot.Links.OrderBy(link => link.Key).Select(link => $"{link.Key}→{link.Value}"))} at {snapshot.At}: "
+                        + $"{snapshot.Note}"
+                );
         }
     }
 }

@@ -1,6 +1,8 @@
 namespace GrainDb.Histories.Isolation;
 
-/// <summary>Strongly connected components (Tarjan, 1972), without recursion: a component of several points is where cycles are.</summary>
+/// <summary>
+/// Strongly connected components (Tarjan, 1972), without recursion: a component of several points is where cycles are.
+/// </summary>
 internal static class StrongComponents
 {
     private const int Unseen = -1;
@@ -75,8 +77,7 @@ internal static class StrongComponents
             member = stack.Pop();
             onStack[member] = false;
             component[member] = isAlone ? Unseen : components;
-        }
-        while (member != root);
+        } while (member != root);
         components++;
     }
 }

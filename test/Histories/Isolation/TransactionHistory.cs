@@ -1,6 +1,8 @@
 namespace GrainDb.Histories.Isolation;
 
-/// <summary>What clients' transactions did and were told, in the order of their beginnings. Safe for many clients at once.</summary>
+/// <summary>
+/// What clients' transactions did and were told, in the order of their beginnings. Safe for many clients at once.
+/// </summary>
 public sealed class TransactionHistory
 {
     private readonly Lock _gate = new();
@@ -19,7 +21,10 @@ public sealed class TransactionHistory
         }
     }
 
-    /// <summary>Notes what is known of it so far. Its writes belong here before its commit is sent: whatever happens to the client, they may have an effect from then on.</summary>
+    /// <summary>
+    /// Notes what is known of it so far. Its writes belong here before its commit is sent: whatever happens to the
+    /// client, they may have an effect from then on.
+    /// </summary>
     public void Update(ClientTransaction transaction)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -27,7 +32,13 @@ public sealed class TransactionHistory
         {
             if (_transactions[transaction.Number].Outcome != OperationOutcome.Unknown)
                 throw new InvalidOperationException($"ended twice: {transaction}");
-            _transactions[transaction.Number] = transaction.Outcome == OperationOutcome.Unknown ? transaction with { Returned = long.MaxValue } : transaction;
+            _transactions[transaction.Number] =
+                transaction.Outcome == OperationOutcome.Unknown
+                    ? transaction with
+                    {
+                        Returned = long.MaxValue,
+                    }
+                    : transaction;
         }
     }
 

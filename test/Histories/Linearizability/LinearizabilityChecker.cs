@@ -4,10 +4,10 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Histories.Linearizability;
 
 /// <summary>
-/// Whether the operations on each key can be put in one order that agrees with real time, and in which every answer is what a
-/// register with versions would have said: a write replaces value and version, versions only grow, a condition is evaluated against
-/// the state before it, a read returns the state. An operation of unknown outcome may happen at any time after its call, or never;
-/// one that was not applied never happens.
+/// Whether the operations on each key can be put in one order that agrees with real time, and in which every answer is
+/// what a register with versions would have said: a write replaces value and version, versions only grow, a condition
+/// is evaluated against the state before it, a read returns the state. An operation of unknown outcome may happen at
+/// any time after its call, or never; one that was not applied never happens.
 /// <para>Linearizability is local, so each key is judged alone (Herlihy and Wing, 1990).</para>
 /// </summary>
 public static class LinearizabilityChecker
@@ -47,7 +47,9 @@ public static class LinearizabilityChecker
         }
 
         var commits = new Dictionary<Timestamp, Operation>();
-        foreach (var write in operations.Where(operation => operation is { Outcome: OperationOutcome.Ok, IsChange: true }))
+        foreach (
+            var write in operations.Where(operation => operation is { Outcome: OperationOutcome.Ok, IsChange: true })
+        )
         {
             if (!commits.TryAdd(write.Version, write))
                 return new("linearizability", $"two writes have one version: {commits[write.Version]}; {write}");
@@ -65,7 +67,10 @@ public static class LinearizabilityChecker
             if (read.Returned < writer.Invoked)
                 return new("linearizability", $"read before it was written: {read}; {writer}");
             if (writer.Outcome == OperationOutcome.Ok && writer.Version != read.Seen.Version)
-                return new("linearizability", $"the version that was read is not the one of its write: {writer}; {read}");
+                return new(
+                    "linearizability",
+                    $"the version that was read is not the one of its write: {writer}; {read}"
+                );
             if (!versions.TryAdd(value, read) && versions[value].Seen.Version != read.Seen.Version)
                 return new("linearizability", $"one value was read at two versions: {versions[value]}; {read}");
         }
@@ -76,12 +81,19 @@ public static class LinearizabilityChecker
     private static string Explain(RegisterSearch search)
     {
         var text = new StringBuilder();
-        text.Append($"the key can be followed through {search.DeepestOrder.Count} of {search.Total} operations up to the state ({search.DeepestState}); no "
-            + "order explains what comes next.\n  last in the order found:");
+        text.Append(
+            $"the key can be followed through {search.DeepestOrder.Count} of {search.Total} operations up to the "
+                + $"state ({search.DeepestState}); no order explains what comes next.\n  last in the order found:"
+        );
         foreach (var operation in search.DeepestOrder.Skip(Math.Max(0, search.DeepestOrder.Count - ShownOperations)))
             text.Append($"\n    {operation}");
         text.Append("\n  left, the first to return first:");
-        foreach (var operation in search.DeepestRest.OrderBy(operation => operation.Returned).ThenBy(operation => operation.Invoked).Take(ShownOperations))
+        foreach (
+            var operation in search
+                .DeepestRest.OrderBy(operation => operation.Returned)
+                .ThenBy(operation => operation.Invoked)
+                .Take(ShownOperations)
+        )
             text.Append($"\n    {operation}");
         return text.ToString();
     }

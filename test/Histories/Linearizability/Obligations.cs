@@ -1,8 +1,8 @@
 namespace GrainDb.Histories.Linearizability;
 
 /// <summary>
-/// The operations that must be in the order and are not yet. The first of them to return sets the deadline: what was called after it
-/// must wait until it is in.
+/// The operations that must be in the order and are not yet. The first of them to return sets the deadline: what was
+/// called after it must wait until it is in.
 /// </summary>
 internal sealed class Obligations
 {

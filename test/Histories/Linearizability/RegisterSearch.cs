@@ -3,14 +3,15 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Histories.Linearizability;
 
 /// <summary>
-/// Searches an order for the operations on one key, depth first, never visiting a configuration twice: the algorithm of Wing and Gong
-/// (1993) with the memory of Lowe ("Testing for linearizability", 2017), as Porcupine has it.
+/// Searches an order for the operations on one key, depth first, never visiting a configuration twice: the algorithm of
+/// Wing and Gong (1993) with the memory of Lowe ("Testing for linearizability", 2017), as Porcupine has it.
 /// <para>
-/// What makes it fast on registers with versions, without losing an order: an operation that changes nothing and is true in the
-/// present state is taken at once, since taking it can only remove an obstacle; writes whose version is known come in the order of
-/// their versions, so that at most one of them can be next; and of the operations that may have happened and whose value nobody
-/// read, those with the same kind and condition are interchangeable, since none of them has an end. Such a write has one of the
-/// versions of which somebody was told without the value, or one that nobody was told.
+/// What makes it fast on registers with versions, without losing an order: an operation that changes nothing and is
+/// true in the present state is taken at once, since taking it can only remove an obstacle; writes whose version is
+/// known come in the order of their versions, so that at most one of them can be next; and of the operations that may
+/// have happened and whose value nobody read, those with the same kind and condition are interchangeable, since none of
+/// them has an end. Such a write has one of the versions of which somebody was told without the value, or one that
+/// nobody was told.
 /// </para>
 /// </summary>
 internal sealed class RegisterSearch
@@ -32,25 +33,43 @@ internal sealed class RegisterSearch
     public RegisterSearch(IReadOnlyList<Operation> operations)
     {
         var observedVersions = operations
-            .Where(operation => operation is { Kind: OperationKind.Read, Outcome: OperationOutcome.Ok, Seen.Value: not null })
+            .Where(operation =>
+                operation is { Kind: OperationKind.Read, Outcome: OperationOutcome.Ok, Seen.Value: not null }
+            )
             .DistinctBy(operation => operation.Seen.Value)
             .ToDictionary(operation => operation.Seen.Value!, operation => operation.Seen.Version);
         var changes = operations
-            .Where(operation => operation.IsChange && operation.Outcome is OperationOutcome.Ok or OperationOutcome.Unknown && operation.Kind != OperationKind.Read)
+            .Where(operation =>
+                operation.IsChange
+                && operation.Outcome is OperationOutcome.Ok or OperationOutcome.Unknown
+                && operation.Kind != OperationKind.Read
+            )
             .Select(operation => (Operation: operation, Version: VersionOf(operation, observedVersions)))
             .ToArray();
         var versioned = changes.Where(change => !change.Version.IsZero).OrderBy(change => change.Version).ToArray();
         _versioned = [.. versioned.Select(change => change.Operation)];
         _versions = [.. versioned.Select(change => change.Version)];
-        _anonymous = [.. changes
-            .Where(change => change.Version.IsZero)
-            .Select(change => change.Operation)
-            .GroupBy(operation => (operation.Kind, operation.Condition))
-            .Select(alike => alike.OrderBy(operation => operation.Invoked).ToArray())];
-        _orphans = [.. operations
-            .SelectMany(operation => new[] { operation.Outcome == OperationOutcome.Mismatch ? operation.Seen.Version : default, operation.Condition.Version })
-            .Except(_versions)
-            .Order()];
+        _anonymous =
+        [
+            .. changes
+                .Where(change => change.Version.IsZero)
+                .Select(change => change.Operation)
+                .GroupBy(operation => (operation.Kind, operation.Condition))
+                .Select(alike => alike.OrderBy(operation => operation.Invoked).ToArray()),
+        ];
+        _orphans =
+        [
+            .. operations
+                .SelectMany(operation =>
+                    new[]
+                    {
+                        operation.Outcome == OperationOutcome.Mismatch ? operation.Seen.Version : default,
+                        operation.Condition.Version,
+                    }
+                )
+                .Except(_versions)
+                .Order(),
+        ];
         _observations = [.. operations.Where(IsObservation).OrderBy(operation => operation.Invoked)];
         _obligations = new Obligations([.. _versioned.Concat(_observations)]);
         _observed = new bool[_observations.Length];
@@ -91,12 +110,13 @@ internal sealed class RegisterSearch
         return true;
     }
 
-    private static bool IsObservation(Operation operation) => operation.Outcome switch
-    {
-        OperationOutcome.Mismatch => true,
-        OperationOutcome.Ok => !operation.IsChange && !operation.IsStaleRead,
-        _ => false,
-    };
+    private static bool IsObservation(Operation operation) =>
+        operation.Outcome switch
+        {
+            OperationOutcome.Mismatch => true,
+            OperationOutcome.Ok => !operation.IsChange && !operation.IsStaleRead,
+            _ => false,
+        };
 
     private static Timestamp VersionOf(Operation operation, Dictionary<string, Timestamp> observed) =>
         operation.Outcome == OperationOutcome.Ok ? operation.Version
@@ -112,7 +132,11 @@ internal sealed class RegisterSearch
         do
         {
             found = false;
-            for (var i = _firstObservation; i < _observations.Length && _observations[i].Invoked <= _obligations.Deadline; i++)
+            for (
+                var i = _firstObservation;
+                i < _observations.Length && _observations[i].Invoked <= _obligations.Deadline;
+                i++
+            )
             {
                 if (_observed[i] || !_state.Explains(_observations[i]))
                     continue;
@@ -124,17 +148,22 @@ internal sealed class RegisterSearch
 
             while (_firstObservation < _observations.Length && _observed[_firstObservation])
                 _firstObservation++;
-        }
-        while (found);
+        } while (found);
 
-        step.IsKnown = !_visited.Add(new Configuration(_nextVersioned, _state, [.. _anonymousTaken], [.. OpenObservations()], _firstObservation));
+        step.IsKnown = !_visited.Add(
+            new Configuration(_nextVersioned, _state, [.. _anonymousTaken], [.. OpenObservations()], _firstObservation)
+        );
         return step;
     }
 
     private IEnumerable<int> OpenObservations()
     {
         // Observations are taken in about their order, so those taken beyond the first open one say it all.
-        for (var i = _firstObservation; i < _observations.Length && _observations[i].Invoked <= _obligations.Deadline; i++)
+        for (
+            var i = _firstObservation;
+            i < _observations.Length && _observations[i].Invoked <= _obligations.Deadline;
+            i++
+        )
         {
             if (_observed[i])
                 yield return i;
@@ -168,7 +197,10 @@ internal sealed class RegisterSearch
         if (!CanTake(write, step) || version <= _state.Floor)
             return false;
         _nextVersioned++;
-        _state = write.Kind == OperationKind.Delete ? new(false, null, default, version) : new(true, write.Value, version, version);
+        _state =
+            write.Kind == OperationKind.Delete
+                ? new(false, null, default, version)
+                : new(true, write.Value, version, version);
         next.Write = Step.Versioned;
         Take(write);
         return true;
@@ -179,13 +211,20 @@ internal sealed class RegisterSearch
     {
         for (var group = 0; group < _anonymous.Length; group++)
         {
-            if (_anonymousTaken[group] == _anonymous[group].Length || !CanTake(_anonymous[group][_anonymousTaken[group]], step))
+            if (
+                _anonymousTaken[group] == _anonymous[group].Length
+                || !CanTake(_anonymous[group][_anonymousTaken[group]], step)
+            )
                 continue;
             yield return (group, Timestamp.Zero);
             if (_anonymous[group][0].Kind == OperationKind.Delete)
                 continue;
             var orphan = Array.BinarySearch(_orphans, _state.Floor.Next);
-            for (orphan = orphan < 0 ? ~orphan : orphan; orphan < _orphans.Length && _orphans[orphan] < Ceiling; orphan++)
+            for (
+                orphan = orphan < 0 ? ~orphan : orphan;
+                orphan < _orphans.Length && _orphans[orphan] < Ceiling;
+                orphan++
+            )
                 yield return (group, _orphans[orphan]);
         }
     }
@@ -193,19 +232,21 @@ internal sealed class RegisterSearch
     private void TakeAnonymous(Step next, int group, Timestamp version)
     {
         var write = _anonymous[group][_anonymousTaken[group]++];
-        _state = write.Kind == OperationKind.Delete
-            ? new(false, null, default, _state.Floor)
-            : new(true, write.Value, version, Timestamp.Later(version, _state.Floor));
+        _state =
+            write.Kind == OperationKind.Delete
+                ? new(false, null, default, _state.Floor)
+                : new(true, write.Value, version, Timestamp.Later(version, _state.Floor));
         next.Write = group;
         _order.Add(write);
     }
 
     /// <summary>
-    /// Whether the write may come next, and whether it is worth it: when the write before it is one that nobody needs to have happened,
-    /// nothing saw its state, and this one does without it too, then leaving it out is as good.
+    /// Whether the write may come next, and whether it is worth it: when the write before it is one that nobody needs
+    /// to have happened, nothing saw its state, and this one does without it too, then leaving it out is as good.
     /// </summary>
     private bool CanTake(Operation write, Step step) =>
-        write.Invoked <= _obligations.Deadline && IsAllowed(write, _state)
+        write.Invoked <= _obligations.Deadline
+        && IsAllowed(write, _state)
         && !(step is { Write: >= 0, Observations.Count: 0 } && IsAllowed(write, step.StateBefore));
 
     private static bool IsAllowed(Operation write, RegisterState state) =>
@@ -265,7 +306,13 @@ internal sealed class RegisterSearch
     }
 
     /// <summary>Everything on which the rest of the search depends.</summary>
-    private sealed class Configuration(int nextVersioned, RegisterState state, int[] anonymous, int[] open, int firstObservation) : IEquatable<Configuration>
+    private sealed class Configuration(
+        int nextVersioned,
+        RegisterState state,
+        int[] anonymous,
+        int[] open,
+        int firstObservation
+    ) : IEquatable<Configuration>
     {
         private readonly int _nextVersioned = nextVersioned;
         private readonly RegisterState _state = state;
@@ -274,8 +321,12 @@ internal sealed class RegisterSearch
         private readonly int _firstObservation = firstObservation;
 
         public bool Equals(Configuration? other) =>
-            other is not null && _nextVersioned == other._nextVersioned && _firstObservation == other._firstObservation && _state == other._state
-            && _anonymous.AsSpan().SequenceEqual(other._anonymous) && _open.AsSpan().SequenceEqual(other._open);
+            other is not null
+            && _nextVersioned == other._nextVersioned
+            && _firstObservation == other._firstObservation
+            && _state == other._state
+            && _anonymous.AsSpan().SequenceEqual(other._anonymous)
+            && _open.AsSpan().SequenceEqual(other._open);
 
         public override bool Equals(object? obj) => Equals(obj as Configuration);
 

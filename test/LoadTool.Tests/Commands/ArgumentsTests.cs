@@ -9,7 +9,10 @@ public sealed class ArgumentsTests
     [InlineData("10s", 10)]
     [InlineData("1.5m", 90)]
     public void Spans_are_read(string text, double seconds) =>
-        Assert.Equal(TimeSpan.FromSeconds(seconds), Parse("--time", text).Duration("time", default, TimeSpan.Zero, TimeSpan.FromHours(1)));
+        Assert.Equal(
+            TimeSpan.FromSeconds(seconds),
+            Parse("--time", text).Duration("time", default, TimeSpan.Zero, TimeSpan.FromHours(1))
+        );
 
     [Theory]
     [InlineData("10")]
@@ -17,7 +20,9 @@ public sealed class ArgumentsTests
     [InlineData("2h")]
     [InlineData("61m")]
     public void Other_spans_are_errors(string text) =>
-        Assert.Throws<UsageException>(() => Parse("--time", text).Duration("time", default, TimeSpan.Zero, TimeSpan.FromHours(1)));
+        Assert.Throws<UsageException>(() =>
+            Parse("--time", text).Duration("time", default, TimeSpan.Zero, TimeSpan.FromHours(1))
+        );
 
     [Fact]
     public void Unknown_repeated_and_incomplete_options_are_errors()

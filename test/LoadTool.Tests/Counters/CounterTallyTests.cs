@@ -11,8 +11,12 @@ public sealed class CounterTallyTests
     [InlineData(10, 0, 9, false)]
     [InlineData(10, 0, 11, false)]
     [InlineData(10, 2, 13, false)]
-    public void A_sum_is_what_was_acknowledged_and_at_most_what_is_unknown_more(long acknowledged, long unknown, long sum, bool isRight) =>
-        Assert.Equal(isRight, new CounterTally(acknowledged, Refused: 5, unknown).Judge(sum) is null);
+    public void A_sum_is_what_was_acknowledged_and_at_most_what_is_unknown_more(
+        long acknowledged,
+        long unknown,
+        long sum,
+        bool isRight
+    ) => Assert.Equal(isRight, new CounterTally(acknowledged, Refused: 5, unknown).Judge(sum) is null);
 
     [Fact]
     public void Tallies_of_clients_add_up() =>

@@ -13,9 +13,25 @@ public sealed class HistoryFileTests : IDisposable
     {
         HistoryEvent[] events =
         [
-            new() { Type = HistoryEvent.Header, Keyspace = "default", ValueBytes = 256 },
-            new() { Type = HistoryEvent.Attempt, Key = "record/a", Sequence = 1 },
-            new() { Type = HistoryEvent.Acknowledged, Key = "record/a", Sequence = 1, Version = "0000000000000001" },
+            new()
+            {
+                Type = HistoryEvent.Header,
+                Keyspace = "default",
+                ValueBytes = 256,
+            },
+            new()
+            {
+                Type = HistoryEvent.Attempt,
+                Key = "record/a",
+                Sequence = 1,
+            },
+            new()
+            {
+                Type = HistoryEvent.Acknowledged,
+                Key = "record/a",
+                Sequence = 1,
+                Version = "0000000000000001",
+            },
         ];
         using var file = new HistoryFile(_path);
         file.Append(events[0]);

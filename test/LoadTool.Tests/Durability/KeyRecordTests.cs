@@ -93,8 +93,24 @@ public sealed class KeyRecordTests
     private void Acknowledge(long sequence, string version)
     {
         Add(HistoryEvent.Attempt, sequence);
-        _record.Add(new HistoryEvent { Type = HistoryEvent.Acknowledged, Key = Key, Sequence = sequence, Version = version });
+        _record.Add(
+            new HistoryEvent
+            {
+                Type = HistoryEvent.Acknowledged,
+                Key = Key,
+                Sequence = sequence,
+                Version = version,
+            }
+        );
     }
 
-    private void Add(string type, long sequence) => _record.Add(new HistoryEvent { Type = type, Key = Key, Sequence = sequence });
+    private void Add(string type, long sequence) =>
+        _record.Add(
+            new HistoryEvent
+            {
+                Type = type,
+                Key = Key,
+                Sequence = sequence,
+            }
+        );
 }

@@ -15,8 +15,12 @@ public sealed class HttpClientSessionTests
         using var listener = Listen(out var endpoint);
         var server = ServeAsync(
             listener,
-            ["HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na", "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 1\r\n\r\nb"],
-            ["HTTP/1.1 404 Not Found\r\nContent-Length: 1\r\n\r\nc"]);
+            [
+                "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na",
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 1\r\n\r\nb",
+            ],
+            ["HTTP/1.1 404 Not Found\r\nContent-Length: 1\r\n\r\nc"]
+        );
         using var watchdog = new Watchdog(TimeSpan.FromSeconds(30));
         using var session = new HttpClientSession([endpoint], 0, watchdog);
 
@@ -36,18 +40,27 @@ public sealed class HttpClientSessionTests
     {
         using var first = Listen(out var dies);
         using var second = Listen(out var lives);
-        var servers = Task.WhenAll(ServeAsync(first, ["HTTP/1.1 200 OK\r\nContent-Len"]), ServeAsync(second, ["HTTP/1.1 204 No Content\r\n\r\n"]));
+        var servers = Task.WhenAll(
+            ServeAsync(first, ["HTTP/1.1 200 OK\r\nContent-Len"]),
+            ServeAsync(second, ["HTTP/1.1 204 No Content\r\n\r\n"])
+        );
         using var watchdog = new Watchdog(TimeSpan.FromSeconds(30));
         using var session = new HttpClientSession([dies, lives], 0, watchdog);
 
-        Assert.Equal(TransportErrors.ConnectionLost, await session.SendAsync(Request, TestContext.Current.CancellationToken));
+        Assert.Equal(
+            TransportErrors.ConnectionLost,
+            await session.SendAsync(Request, TestContext.Current.CancellationToken)
+        );
         Assert.Null(await session.SendAsync(Request, TestContext.Current.CancellationToken));
         Assert.Equal(204, session.Response.Status);
         await servers;
         second.Stop();
 
         using var refused = new HttpClientSession([lives], 0, watchdog);
-        Assert.Equal(TransportErrors.ConnectFailed, await refused.SendAsync(Request, TestContext.Current.CancellationToken));
+        Assert.Equal(
+            TransportErrors.ConnectFailed,
+            await refused.SendAsync(Request, TestContext.Current.CancellationToken)
+        );
     }
 
     [Fact]
@@ -69,7 +82,9 @@ public sealed class HttpClientSessionTests
         return listener;
     }
 
-    /// <summary>Takes one connection per list and answers each request on it with the next text; then closes it.</summary>
+    /// <summary>
+    /// Takes one connection per list and answers each request on it with the next text; then closes it.
+    /// </summary>
     private static async Task ServeAsync(TcpListener listener, params string[][] connections)
     {
         foreach (var responses in connections)

@@ -5,16 +5,30 @@ namespace GrainDb.LoadTool.Tests.Http;
 
 public sealed class ResponseParserTests
 {
-    public static TheoryData<string, int, string> Responses => new()
-    {
-        { "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nETag: \"00ff\"\r\n\r\nhello", 200, "hello" },
-        { "HTTP/1.1 200 OK\r\ncontent-length:0\r\n\r\n", 200, "" },
-        { "HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n1;x=y\r\n \r\nA\r\n0123456789\r\n0\r\n\r\n", 201, "hello 0123456789" },
-        { "HTTP/1.1 200 OK\r\nTransfer-Encoding: Chunked\r\n\r\n2\r\n\r\n\r\n0\r\nTrailer: t\r\nOther: u\r\n\r\n", 200, "\r\n" },
-        { "HTTP/1.1 204 No Content\r\n\r\n", 204, "" },
-        { "HTTP/1.1 304 Not Modified\r\nContent-Length: 7\r\n\r\n", 304, "" },
-        { "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 412 Precondition Failed\r\nContent-Length: 2\r\n\r\n{}", 412, "{}" },
-    };
+    public static TheoryData<string, int, string> Responses =>
+        new()
+        {
+            { "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nETag: \"00ff\"\r\n\r\nhello", 200, "hello" },
+            { "HTTP/1.1 200 OK\r\ncontent-length:0\r\n\r\n", 200, "" },
+            {
+                "HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n1;x=y\r\n"
+                    + " \r\nA\r\n0123456789\r\n0\r\n\r\n",
+                201,
+                "hello 0123456789"
+            },
+            {
+                "HTTP/1.1 200 OK\r\nTransfer-Encoding: Chunked\r\n\r\n2\r\n\r\n\r\n0\r\nTrailer: t\r\nOther: u\r\n\r\n",
+                200,
+                "\r\n"
+            },
+            { "HTTP/1.1 204 No Content\r\n\r\n", 204, "" },
+            { "HTTP/1.1 304 Not Modified\r\nContent-Length: 7\r\n\r\n", 304, "" },
+            {
+                "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 412 Precondition Failed\r\nContent-Length: 2\r\n\r\n{}",
+                412,
+                "{}"
+            },
+        };
 
     [Theory]
     [MemberData(nameof(Responses))]
@@ -57,7 +71,10 @@ public sealed class ResponseParserTests
     {
         var parser = new ResponseParser();
         parser.Begin(bodyless: false);
-        FeedAll(parser, "HTTP/1.1 200 OK\r\nX-First: 1\r\netag:  \"0190\" \r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+        FeedAll(
+            parser,
+            "HTTP/1.1 200 OK\r\nX-First: 1\r\netag:  \"0190\" \r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+        );
 
         Assert.Equal("0190", parser.EntityTag());
         Assert.True(parser.TryGetHeader("x-FIRST"u8, out var value));

@@ -27,17 +27,21 @@ public sealed class OpenLoopTests
         var start = Stopwatch.GetTimestamp();
         using var loop = new OpenLoop(1000, Clients, start, start + (Requests * period), CancellationToken.None);
 
-        var taken = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
-        {
-            var mine = new List<long>();
-            while (await loop.NextAsync(client) is var due && due != IArrivals.Over)
-            {
-                Assert.True(Stopwatch.GetTimestamp() >= due);
-                mine.Add(due);
-            }
+        var taken = await Task.WhenAll(
+            Enumerable
+                .Range(0, Clients)
+                .Select(async client =>
+                {
+                    var mine = new List<long>();
+                    while (await loop.NextAsync(client) is var due && due != IArrivals.Over)
+                    {
+                        Assert.True(Stopwatch.GetTimestamp() >= due);
+                        mine.Add(due);
+                    }
 
-            return mine;
-        }));
+                    return mine;
+                })
+        );
 
         var expected = Enumerable.Range(0, Requests).Select(i => start + (i * period)).ToArray();
         Assert.Equal(expected, taken.SelectMany(mine => mine).Concat(loop.Untaken(long.MaxValue)).Order());
@@ -48,18 +52,20 @@ public sealed class OpenLoopTests
     {
         var due = Stopwatch.GetTimestamp();
         await Task.Run(
-            async () =>
-            {
-                using var stop = new CancellationTokenSource(Hanging.Limit);
-                using var loop = new OpenLoop(100, 1, due, long.MaxValue, stop.Token);
+                async () =>
+                {
+                    using var stop = new CancellationTokenSource(Hanging.Limit);
+                    using var loop = new OpenLoop(100, 1, due, long.MaxValue, stop.Token);
 
-                // Only a client that has caught up waits, and so goes on on the pacing thread.
-                for (; Thread.CurrentThread.IsThreadPoolThread; due += Stopwatch.Frequency / 100)
-                    Assert.Equal(due, await loop.NextAsync(0));
-                stop.Cancel();
-                Assert.Equal(IArrivals.Over, await loop.NextAsync(0));
-            },
-            TestContext.Current.CancellationToken).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+                    // Only a client that has caught up waits, and so goes on on the pacing thread.
+                    for (; Thread.CurrentThread.IsThreadPoolThread; due += Stopwatch.Frequency / 100)
+                        Assert.Equal(due, await loop.NextAsync(0));
+                    stop.Cancel();
+                    Assert.Equal(IArrivals.Over, await loop.NextAsync(0));
+                },
+                TestContext.Current.CancellationToken
+            )
+            .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
     }
 
     [Fact]

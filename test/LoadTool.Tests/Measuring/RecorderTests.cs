@@ -65,5 +65,12 @@ public sealed class RecorderTests
 
     private void Complete(long counts, long from, long until, Verdict? verdict = null) =>
         _recorder.Completed(
-            OperationKind.Get, verdict ?? Verdict.Success, counts * Millisecond, from * Millisecond, until * Millisecond, sent: 1, received: 10);
+            OperationKind.Get,
+            verdict ?? Verdict.Success,
+            counts * Millisecond,
+            from * Millisecond,
+            until * Millisecond,
+            sent: 1,
+            received: 10
+        );
 }

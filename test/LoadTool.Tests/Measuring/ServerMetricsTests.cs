@@ -8,7 +8,10 @@ public sealed class ServerMetricsTests
     public void Counters_are_summed_over_labels_and_servers_and_compared()
     {
         var before = new ServerMetrics();
-        before.Add("graindb_wal_fsync_duration_seconds_count{node=\"n1\"} 10\ngraindb_wal_fsync_duration_seconds_count{node=\"n2\"} 5\n");
+        before.Add(
+            "graindb_wal_fsync_duration_seconds_count{node=\"n1\"} 10\n"
+                + "graindb_wal_fsync_duration_seconds_count{node=\"n2\"} 5\n"
+        );
         var after = new ServerMetrics();
         after.Add(
             """
@@ -18,7 +21,8 @@ public sealed class ServerMetricsTests
             graindb_wal_fsync_duration_seconds_sum 1.5e-1
             graindb_replica_lag 12
             unrelated_total 7
-            """);
+            """
+        );
         after.Add("graindb_wal_fsync_duration_seconds_count 5");
 
         Assert.Equal(
@@ -27,6 +31,7 @@ public sealed class ServerMetricsTests
                 ["graindb_wal_fsync_duration_seconds_count"] = 20,
                 ["graindb_wal_fsync_duration_seconds_sum"] = 0.15,
             },
-            after.Since(before));
+            after.Since(before)
+        );
     }
 }

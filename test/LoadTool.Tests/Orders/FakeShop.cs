@@ -55,12 +55,19 @@ internal sealed class FakeShop : IAsyncDisposable
             try
             {
                 var context = await _listener.GetContextAsync().WaitAsync(_closing.Token);
-                using var body = context.Request.HasEntityBody ? await JsonDocument.ParseAsync(context.Request.InputStream, cancellationToken: _closing.Token) : null;
-                var answer = Answer(context.Request.HttpMethod, context.Request.Url!.AbsolutePath.Split('/')[2..], body?.RootElement ?? default);
+                using var body = context.Request.HasEntityBody
+                    ? await JsonDocument.ParseAsync(context.Request.InputStream, cancellationToken: _closing.Token)
+                    : null;
+                var answer = Answer(
+                    context.Request.HttpMethod,
+                    context.Request.Url!.AbsolutePath.Split('/')[2..],
+                    body?.RootElement ?? default
+                );
                 context.Response.StatusCode = answer is null ? 404 : 200;
                 context.Response.Close(JsonSerializer.SerializeToUtf8Bytes(answer ?? new { }), willBlock: false);
             }
-            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException or OperationCanceledException)
+            catch (Exception exception)
+                when (exception is HttpListenerException or ObjectDisposedException or OperationCanceledException)
             {
                 return;
             }
@@ -98,11 +105,23 @@ internal sealed class FakeShop : IAsyncDisposable
     {
         if (_orders.ContainsKey(order))
             return;
-        var lines = body.GetProperty("lines").EnumerateArray().Select(line => (Sku: line.GetProperty("sku").GetString()!, Quantity: line.GetProperty("quantity").GetInt64())).ToList();
+        var lines = body.GetProperty("lines")
+            .EnumerateArray()
+            .Select(line =>
+                (Sku: line.GetProperty("sku").GetString()!, Quantity: line.GetProperty("quantity").GetInt64())
+            )
+            .ToList();
         var account = body.GetProperty("payment").GetProperty("account").GetString()!;
         var cost = lines.Sum(line => _stock[line.Sku].Price * line.Quantity);
-        var isFilled = lines.TrueForAll(line => _stock[line.Sku].Available >= line.Quantity) && _balances[account] >= cost && lines.Sum(line => line.Quantity) < OrderBook.TooManyPieces;
-        if (isFilled && _error == ShopError.LeavesOneOrderStuck && _orders.Values.All(placed => placed.Status != "stuck"))
+        var isFilled =
+            lines.TrueForAll(line => _stock[line.Sku].Available >= line.Quantity)
+            && _balances[account] >= cost
+            && lines.Sum(line => line.Quantity) < OrderBook.TooManyPieces;
+        if (
+            isFilled
+            && _error == ShopError.LeavesOneOrderStuck
+            && _orders.Values.All(placed => placed.Status != "stuck")
+        )
         {
             _orders[order] = ("stuck", cost);
             return;
@@ -121,5 +140,6 @@ internal sealed class FakeShop : IAsyncDisposable
             _shipments.Add(order);
     }
 
-    private static long Hundredths(JsonElement amount) => long.Parse(amount.GetString()!.Replace(".", "", StringComparison.Ordinal), CultureInfo.InvariantCulture);
+    private static long Hundredths(JsonElement amount) =>
+        long.Parse(amount.GetString()!.Replace(".", "", StringComparison.Ordinal), CultureInfo.InvariantCulture);
 }

@@ -2,7 +2,10 @@ using GrainDb.LoadTool.Orders;
 
 namespace GrainDb.LoadTool.Tests.Orders;
 
-/// <summary>Orders of many clients, and the audit of the books behind them: right books are right, and each way in which a shop may be wrong is noticed.</summary>
+/// <summary>
+/// Orders of many clients, and the audit of the books behind them: right books are right, and each way in which a shop
+/// may be wrong is noticed.
+/// </summary>
 public sealed class OrderRunTests
 {
     private const int Clients = 8;
@@ -24,7 +27,10 @@ public sealed class OrderRunTests
         var (run, violations) = await RunAsync(ShopError.None, isGood: false);
 
         Assert.Empty(violations);
-        Assert.Equal(["compensated", "completed"], run.Select(order => order.Status).Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["compensated", "completed"],
+            run.Select(order => order.Status).Distinct().Order(StringComparer.Ordinal)
+        );
     }
 
     [Theory]
@@ -39,7 +45,10 @@ public sealed class OrderRunTests
         Assert.Contains(violations, violation => violation.Contains(what, StringComparison.Ordinal));
     }
 
-    private static async Task<(IReadOnlyCollection<PlacedOrder> Orders, IReadOnlyList<string> Violations)> RunAsync(ShopError error, bool isGood)
+    private static async Task<(IReadOnlyCollection<PlacedOrder> Orders, IReadOnlyList<string> Violations)> RunAsync(
+        ShopError error,
+        bool isGood
+    )
     {
         await using var shop = new FakeShop(error);
         using var run = new OrderRun([shop.Url], "test", isGood);

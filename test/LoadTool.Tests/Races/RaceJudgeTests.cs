@@ -19,7 +19,9 @@ public sealed class RaceJudgeTests
 
     [Fact]
     public void Two_winners_on_one_version_are_seen() =>
-        Assert.Contains(RaceJudge.Judge([.. Fair, new("02", RaceResult.Won, "04")], "01", "03", 3), problem => problem.StartsWith("two winners on 02", StringComparison.Ordinal));
+        Assert.Contains(RaceJudge.Judge([.. Fair, new("02", RaceResult.Won, "04")], "01", "03", 3), problem =>
+            problem.StartsWith("two winners on 02", StringComparison.Ordinal)
+        );
 
     [Fact]
     public void A_winner_whose_write_is_gone_is_seen() => Assert.NotEmpty(RaceJudge.Judge(Fair, "01", "02", 2));
@@ -49,7 +51,12 @@ public sealed class RaceJudgeTests
     [Fact]
     public void A_write_of_unknown_outcome_may_be_the_missing_link()
     {
-        RaceAttempt[] attempts = [new("01", RaceResult.Won, "02"), new("02", RaceResult.Unknown, null), new("03", RaceResult.Won, "04")];
+        RaceAttempt[] attempts =
+        [
+            new("01", RaceResult.Won, "02"),
+            new("02", RaceResult.Unknown, null),
+            new("03", RaceResult.Won, "04"),
+        ];
         Assert.Empty(RaceJudge.Judge(attempts, "01", "04", 3));
         Assert.NotEmpty(RaceJudge.Judge(attempts, "01", "04", 4));
     }

@@ -14,15 +14,20 @@ public sealed class TransferAccountsTests
     public async Task All_pages_are_added_up_and_accounts_of_larger_runs_left_out()
     {
         var total = await AddUpAsync(
-            """{"items":[{"key":"a00000000","value":"900"},{"key":"a00000001","value":"-5"},{"key":"a00000002","value":"77"}],"cursor":"next"}""",
-            """{"items":[{"key":"b00000000","value":"1100"},{"key":"b00000001","value":"2000"},{"key":"other","value":"x"}]}""");
+            """{"items":[{"key":"a00000000","value":"900"},{"key":"a00000001","value":"-5"},"""
+                + """{"key":"a00000002","value":"77"}],"cursor":"next"}""",
+            """{"items":[{"key":"b00000000","value":"1100"},{"key":"b00000001","value":"2000"},"""
+                + """{"key":"other","value":"x"}]}"""
+        );
         Assert.Equal(new AccountsTotal(4, 3995, 1), total);
         Assert.Equal(4000, Accounts.ExpectedSum);
     }
 
     [Fact]
     public async Task A_balance_that_is_no_number_is_not_overlooked() =>
-        await Assert.ThrowsAsync<InvalidDataException>(() => AddUpAsync("""{"items":[{"key":"a00000000","value":"much"}]}"""));
+        await Assert.ThrowsAsync<InvalidDataException>(() =>
+            AddUpAsync("""{"items":[{"key":"a00000000","value":"much"}]}""")
+        );
 
     private static async Task<AccountsTotal> AddUpAsync(params string[] pages)
     {
@@ -45,7 +50,10 @@ public sealed class TransferAccountsTests
         foreach (var page in pages)
         {
             Assert.True(await stream.ReadAsync(buffer, TestContext.Current.CancellationToken) > 0);
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {page.Length}\r\n\r\n{page}"), TestContext.Current.CancellationToken);
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {page.Length}\r\n\r\n{page}"),
+                TestContext.Current.CancellationToken
+            );
         }
     }
 }

@@ -11,7 +11,14 @@ public sealed class TransferWorkloadTests
     private readonly long[] _known = [TransferWorkload.Unknown, TransferWorkload.Unknown];
     private readonly TransferWorkload _workload;
 
-    public TransferWorkloadTests() => _workload = new TransferWorkload("transfer", new UniformDistribution(2, new Random(1)), ranges: 2, _known, new Random(1));
+    public TransferWorkloadTests() =>
+        _workload = new TransferWorkload(
+            "transfer",
+            new UniformDistribution(2, new Random(1)),
+            ranges: 2,
+            _known,
+            new Random(1)
+        );
 
     [Fact]
     public void Reads_what_it_does_not_know_then_transfers_on_what_it_saw_last()
@@ -21,16 +28,25 @@ public sealed class TransferWorkloadTests
         Answer(200, VerdictKind.Success, "1000");
         var transfer = Body(Next(OperationKind.Transfer));
         Assert.Equal("1000", transfer.GetProperty("checks")[0].GetProperty("value").GetString());
-        var (minus, plus) = (transfer.GetProperty("writes")[0].GetProperty("increment"), transfer.GetProperty("writes")[1].GetProperty("increment"));
+        var (minus, plus) = (
+            transfer.GetProperty("writes")[0].GetProperty("increment"),
+            transfer.GetProperty("writes")[1].GetProperty("increment")
+        );
         Assert.Equal(AccountFormat.Text(source), minus.GetProperty("key").GetString());
         Assert.Equal(AccountFormat.Text(1 - source), plus.GetProperty("key").GetString());
         Assert.InRange(plus.GetProperty("by").GetInt64(), 1, TransferRequest.MaxAmount);
         Assert.Equal(0, minus.GetProperty("by").GetInt64() + plus.GetProperty("by").GetInt64());
-        Assert.All([transfer.GetProperty("checks")[0], transfer.GetProperty("reads")[0]], part => Assert.Equal(AccountFormat.Text(source), part.GetProperty("key").GetString()));
-        Answer(200, VerdictKind.Success, """
+        Assert.All([transfer.GetProperty("checks")[0], transfer.GetProperty("reads")[0]], part =>
+            Assert.Equal(AccountFormat.Text(source), part.GetProperty("key").GetString())
+        );
+        Answer(
+            200,
+            VerdictKind.Success,
+            """
             {"committed":true,"commitTimestamp":"0000000000000001",
              "results":[{"found":true,"value":"1000"},{"version":"0000000000000001","value":991},{"version":"0000000000000001","value":1009}]}
-            """);
+            """
+        );
         Assert.Equal((991, 1009), (_known[source], _known[1 - source]));
     }
 
@@ -39,7 +55,12 @@ public sealed class TransferWorkloadTests
     {
         Array.Fill(_known, 1000);
         Next(OperationKind.Transfer);
-        Answer(200, VerdictKind.Conflict, """{"committed":false,"failedChecks":[{"index":0}],"results":[{"found":true,"version":"0000000000000001","contentType":"text/plain","value":"7"}]}""");
+        Answer(
+            200,
+            VerdictKind.Conflict,
+            """{"committed":false,"failedChecks":[{"index":0}],"results":[{"found":true"""
+                + ""","version":"0000000000000001","contentType":"text/plain","value":"7"}]}"""
+        );
         Assert.Contains(7, _known);
     }
 
@@ -58,7 +79,14 @@ public sealed class TransferWorkloadTests
     public void Nobody_gives_more_than_there_is()
     {
         Array.Fill(_known, 0);
-        Assert.Equal(0, Body(Next(OperationKind.Transfer)).GetProperty("writes")[1].GetProperty("increment").GetProperty("by").GetInt64());
+        Assert.Equal(
+            0,
+            Body(Next(OperationKind.Transfer))
+                .GetProperty("writes")[1]
+                .GetProperty("increment")
+                .GetProperty("by")
+                .GetInt64()
+        );
     }
 
     [Theory]
@@ -66,15 +94,30 @@ public sealed class TransferWorkloadTests
     [InlineData(2)]
     public void Both_accounts_are_in_as_many_ranges_as_asked(int ranges)
     {
-        var workload = new TransferWorkload("transfer", new UniformDistribution(10, new Random(1)), ranges, Enumerable.Repeat(5L, 10).ToArray(), new Random(1));
+        var workload = new TransferWorkload(
+            "transfer",
+            new UniformDistribution(10, new Random(1)),
+            ranges,
+            Enumerable.Repeat(5L, 10).ToArray(),
+            new Random(1)
+        );
         for (var i = 0; i < 200; i++)
         {
             var writes = Body(Encoding.ASCII.GetString(workload.Next().Request.Span)).GetProperty("writes");
-            var keys = writes.EnumerateArray().Select(write => write.GetProperty("increment").GetProperty("key").GetString()!).ToList();
+            var keys = writes
+                .EnumerateArray()
+                .Select(write => write.GetProperty("increment").GetProperty("key").GetString()!)
+                .ToList();
             Assert.Equal(2, keys.Distinct().Count());
             Assert.Equal(ranges, keys.Select(key => key[0]).Distinct().Count());
             Answer(workload, 409, VerdictKind.Conflict, """{"code":"txn_conflict"}""");
-            workload = new TransferWorkload("transfer", new UniformDistribution(10, new Random(i)), ranges, Enumerable.Repeat(5L, 10).ToArray(), new Random(1));
+            workload = new TransferWorkload(
+                "transfer",
+                new UniformDistribution(10, new Random(i)),
+                ranges,
+                Enumerable.Repeat(5L, 10).ToArray(),
+                new Random(1)
+            );
         }
     }
 
@@ -87,7 +130,10 @@ public sealed class TransferWorkloadTests
             request.Set(0, 3, 9, balance);
             var body = Body(Encoding.ASCII.GetString(request.Bytes.Span));
             Assert.Equal($"{balance}", body.GetProperty("checks")[0].GetProperty("value").GetString());
-            Assert.Equal("b00000001", body.GetProperty("writes")[1].GetProperty("increment").GetProperty("key").GetString());
+            Assert.Equal(
+                "b00000001",
+                body.GetProperty("writes")[1].GetProperty("increment").GetProperty("key").GetString()
+            );
         }
     }
 
@@ -106,7 +152,10 @@ public sealed class TransferWorkloadTests
 
     private static JsonElement Body(string request)
     {
-        var (head, body) = (request[..request.IndexOf("\r\n\r\n", StringComparison.Ordinal)], request[(request.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..]);
+        var (head, body) = (
+            request[..request.IndexOf("\r\n\r\n", StringComparison.Ordinal)],
+            request[(request.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4)..]
+        );
         Assert.Contains($"\r\nContent-Length: {body.Length}", head);
         return JsonDocument.Parse(body).RootElement;
     }

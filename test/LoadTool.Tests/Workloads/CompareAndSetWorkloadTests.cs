@@ -18,7 +18,12 @@ public sealed class CompareAndSetWorkloadTests
         Seed = 1,
     };
 
-    private readonly CompareAndSetWorkload _workload = new(Options, new UniformDistribution(1, new Random(1)), new ulong[1], new Random(1));
+    private readonly CompareAndSetWorkload _workload = new(
+        Options,
+        new UniformDistribution(1, new Random(1)),
+        new ulong[1],
+        new Random(1)
+    );
 
     [Fact]
     public void Reads_what_it_does_not_know_then_writes_on_what_it_saw_last()
@@ -55,7 +60,9 @@ public sealed class CompareAndSetWorkloadTests
     {
         var parser = new ResponseParser();
         parser.Begin(bodyless: false);
-        var bytes = Encoding.ASCII.GetBytes($"HTTP/1.1 {status} X\r\n{headers}Content-Length: {body.Length}\r\n\r\n{body}");
+        var bytes = Encoding.ASCII.GetBytes(
+            $"HTTP/1.1 {status} X\r\n{headers}Content-Length: {body.Length}\r\n\r\n{body}"
+        );
         bytes.CopyTo(parser.Writable());
         Assert.True(parser.Advance(bytes.Length));
         Assert.Equal(expected, _workload.Judge(parser, thorough: true).Kind);

@@ -11,7 +11,14 @@ public sealed class ApiKeyTests(ClosedServer server)
     [Fact]
     public async Task The_server_names_the_file_of_the_first_key_which_only_its_user_can_read()
     {
-        await server.UntilAsync(() => Task.FromResult(server.Process.Errors.Contains($"the first admin key is in {server.AdminFile}\n", StringComparison.Ordinal)));
+        await server.UntilAsync(() =>
+            Task.FromResult(
+                server.Process.Errors.Contains(
+                    $"the first admin key is in {server.AdminFile}\n",
+                    StringComparison.Ordinal
+                )
+            )
+        );
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(server.AdminFile));
     }
@@ -20,13 +27,22 @@ public sealed class ApiKeyTests(ClosedServer server)
     public async Task The_list_has_everything_of_a_key_but_its_secret()
     {
         const string Keyspaces = "[{'name':'a'},{'name':'b','prefix':'x/'},{'name':'c','prefix64':'_w'}]";
-        var id = ClosedServer.IdOf(await server.CreateAsync("reader", $"'keyspaces':{Keyspaces},'expires':'2099-01-01T01:00:00+01:00','requestsPerSecond':5"));
+        var id = ClosedServer.IdOf(
+            await server.CreateAsync(
+                "reader",
+                $"'keyspaces':{Keyspaces},'expires':'2099-01-01T01:00:00+01:00','requestsPerSecond':5"
+            )
+        );
 
-        var key = (await server.SendAsync(server.Admin, "GET /v1/admin/keys")).Json["keys"]!.AsArray().Single(each => (string?)each!["id"] == id)!;
+        var key = (await server.SendAsync(server.Admin, "GET /v1/admin/keys")).Json["keys"]!
+            .AsArray()
+            .Single(each => (string?)each!["id"] == id)!;
 
         Assert.Equal(
-            $"{{'id':'{id}','name':'a reader','role':'reader','keyspaces':{Keyspaces},'createdAt':'{key["createdAt"]}','expiresAt':'2099-01-01T00:00:00.000Z','requestsPerSecond':5}}",
-            key.ToJsonString().Replace('"', '\''));
+            $"{{'id':'{id}','name':'a reader','role':'reader','keyspaces':{Keyspaces},'createdAt':'{key["createdAt"]}',"
+                + "'expiresAt':'2099-01-01T00:00:00.000Z','requestsPerSecond':5}",
+            key.ToJsonString().Replace('"', '\'')
+        );
     }
 
     [Theory]
@@ -54,13 +70,20 @@ public sealed class ApiKeyTests(ClosedServer server)
     public async Task A_feed_ends_when_its_key_is_revoked()
     {
         var secret = await server.CreateAsync("reader");
-        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/watch/sorted") { Headers = { Authorization = new("Bearer", secret) } };
+        using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/watch/sorted")
+        {
+            Headers = { Authorization = new("Bearer", secret) },
+        };
         request.Headers.Add("GrainDb-Timeout", "60s");
-        using var feed = (await server.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token)).EnsureSuccessStatusCode();
+        using var feed = (
+            await server.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token)
+        ).EnsureSuccessStatusCode();
 
         await server.SendAsync(server.Admin, $"DELETE /v1/admin/keys/{ClosedServer.IdOf(secret)}");
 
-        await Assert.ThrowsAsync<HttpRequestException>(() => feed.Content.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token));
+        await Assert.ThrowsAsync<HttpRequestException>(() =>
+            feed.Content.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token)
+        );
     }
 
     [Fact]
@@ -76,13 +99,23 @@ public sealed class ApiKeyTests(ClosedServer server)
         await server.UntilAsync(async () => // a busy node stores an entry after its answer
         {
             var first = (await server.SendAsync(server.Admin, "GET /v1/admin/audit?limit=2")).Json;
-            var second = (await server.SendAsync(server.Admin, $"GET /v1/admin/audit?limit=1&cursor={first["cursor"]}")).Json;
+            var second = (
+                await server.SendAsync(server.Admin, $"GET /v1/admin/audit?limit=1&cursor={first["cursor"]}")
+            ).Json;
             entries = [.. first["entries"]!.AsArray(), .. second["entries"]?.AsArray() ?? []];
-            return entries.Count(entry => entry!["status"] is not null && entry.ToJsonString().Contains(ClosedServer.IdOf(secret), StringComparison.Ordinal)) == 3;
+            return entries.Count(entry =>
+                    entry!["status"] is not null
+                    && entry.ToJsonString().Contains(ClosedServer.IdOf(secret), StringComparison.Ordinal)
+                ) == 3;
         });
 
         Assert.Equal(
-            ["a operator: drainNode /v1/nodes/absent/drain 404", "a operator: patchKeyspace /v1/keyspaces/hashed 200", "admin.key of node1: createApiKey /v1/admin/keys 201"],
-            entries.Select(entry => $"{entry!["keyName"]}: {entry["action"]} {entry["target"]} {entry["status"]}"));
+            [
+                "a operator: drainNode /v1/nodes/absent/drain 404",
+                "a operator: patchKeyspace /v1/keyspaces/hashed 200",
+                "admin.key of node1: createApiKey /v1/admin/keys 201",
+            ],
+            entries.Select(entry => $"{entry!["keyName"]}: {entry["action"]} {entry["target"]} {entry["status"]}")
+        );
     }
 }

@@ -16,7 +16,10 @@ public sealed record Reply(int Status, string Text, string Headers)
     public JsonNode Json => JsonNode.Parse(Text)!;
 }
 
-/// <summary>The program with HTTPS and API keys, logging at the lowest level. After all its tests, no secret may be in its log or its data.</summary>
+/// <summary>
+/// The program with HTTPS and API keys, logging at the lowest level. After all its tests, no secret may be in its log
+/// or its data.
+/// </summary>
 public sealed class ClosedServer : IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
@@ -33,17 +36,45 @@ public sealed class ClosedServer : IAsyncLifetime
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private SslClientAuthenticationOptions Tls => new() { RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.GetCertHashString() == _certificate.Thumbprint };
+    private SslClientAuthenticationOptions Tls =>
+        new()
+        {
+            RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                shown?.GetCertHashString() == _certificate.Thumbprint,
+        };
 
     public static string IdOf(string secret) => secret.Split('_')[1];
 
     public async ValueTask InitializeAsync()
     {
-        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "tls.pem"), $"{_certificate.Certificate}\n{_certificate.Key}", Token);
-        var environment = new Dictionary<string, string> { ["GrainDb__LogLevel"] = "Trace", ["Logging__LogLevel__Default"] = "Trace" };
-        Process = GrainDbProcess.Start(_directory.Path, environment, "--nodes", "1", "--http", "https://127.0.0.1:0", "--tls-cert", "tls.pem", "--auth", "keys");
+        await File.WriteAllTextAsync(
+            Path.Combine(_directory.Path, "tls.pem"),
+            $"{_certificate.Certificate}\n{_certificate.Key}",
+            Token
+        );
+        var environment = new Dictionary<string, string>
+        {
+            ["GrainDb__LogLevel"] = "Trace",
+            ["Logging__LogLevel__Default"] = "Trace",
+        };
+        Process = GrainDbProcess.Start(
+            _directory.Path,
+            environment,
+            "--nodes",
+            "1",
+            "--http",
+            "https://127.0.0.1:0",
+            "--tls-cert",
+            "tls.pem",
+            "--auth",
+            "keys"
+        );
         await UntilAsync(() => Task.FromResult(Process.Output.Contains("graindb ready", StringComparison.Ordinal)));
-        Client = new HttpClient(new SocketsHttpHandler { SslOptions = Tls, AllowAutoRedirect = false }) { BaseAddress = new(Process.Output.Split("http=")[1].Trim()), Timeout = Hanging.Limit };
+        Client = new HttpClient(new SocketsHttpHandler { SslOptions = Tls, AllowAutoRedirect = false })
+        {
+            BaseAddress = new(Process.Output.Split("http=")[1].Trim()),
+            Timeout = Hanging.Limit,
+        };
         _secrets.Add(Admin = (await File.ReadAllTextAsync(AdminFile, Token)).Trim());
 
         // A user confuses id and secret. This comes first, because the log leaves out events that repeat often.
@@ -51,8 +82,16 @@ public sealed class ClosedServer : IAsyncLifetime
         var joinToken = $"gdbjoin_{Guid.NewGuid():N}_{Guid.NewGuid():N}";
         _secrets.Add(joinToken);
         Assert.Equal(400, (await SendAsync(Admin, $"DELETE /v1/admin/tokens/{joinToken}")).Status);
-        Assert.Equal(201, (await SendAsync(Admin, "PUT /v1/keyspaces/sorted", "{'partitioning':'range','splitKeys':['b/split']}")).Status);
-        Assert.Equal(201, (await SendAsync(Admin, "PUT /v1/keyspaces/hashed", "{'partitioning':'hash','partitions':1}")).Status);
+        Assert.Equal(
+            201,
+            (
+                await SendAsync(Admin, "PUT /v1/keyspaces/sorted", "{'partitioning':'range','splitKeys':['b/split']}")
+            ).Status
+        );
+        Assert.Equal(
+            201,
+            (await SendAsync(Admin, "PUT /v1/keyspaces/hashed", "{'partitioning':'hash','partitions':1}")).Status
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -64,9 +103,15 @@ public sealed class ClosedServer : IAsyncLifetime
         await process.ExitAsync(CancellationToken.None);
         Assert.Contains("/v1/admin/keys/*** ", process.Errors, StringComparison.Ordinal); // ASP.NET did log requests
         Assert.Contains("/v1/admin/tokens/*** ", process.Errors, StringComparison.Ordinal);
-        var files = Directory.GetFiles(Path.GetDirectoryName(AdminFile)!, "*", SearchOption.AllDirectories).Where(file => file != AdminFile);
-        foreach (var bytes in files.Select(File.ReadAllBytes).Append(Encoding.UTF8.GetBytes(process.Errors + process.Output)))
-            Assert.DoesNotContain(_secrets.Append(_certificate.Key.Split('\n')[2]), secret => bytes.AsSpan().IndexOf(Encoding.ASCII.GetBytes(secret[^50..^20])) >= 0);
+        var files = Directory
+            .GetFiles(Path.GetDirectoryName(AdminFile)!, "*", SearchOption.AllDirectories)
+            .Where(file => file != AdminFile);
+        foreach (
+            var bytes in files.Select(File.ReadAllBytes).Append(Encoding.UTF8.GetBytes(process.Errors + process.Output))
+        )
+            Assert.DoesNotContain(_secrets.Append(_certificate.Key.Split('\n')[2]), secret =>
+                bytes.AsSpan().IndexOf(Encoding.ASCII.GetBytes(secret[^50..^20])) >= 0
+            );
     }
 
     /// <summary>Creates a key, and returns its secret.</summary>
@@ -87,15 +132,26 @@ public sealed class ClosedServer : IAsyncLifetime
     }
 
     /// <summary>Sends a request like <c>GET /path</c>. The JSON has single quotes.</summary>
-    public async Task<Reply> SendAsync(string? secret, string line, string? json = null, params (string Name, string Value)[] headers)
+    public async Task<Reply> SendAsync(
+        string? secret,
+        string line,
+        string? json = null,
+        params (string Name, string Value)[] headers
+    )
     {
         using var request = new HttpRequestMessage(new HttpMethod(line.Split(' ')[0]), line.Split(' ')[1]);
         request.Headers.Authorization = secret is null ? null : new("Bearer", secret);
-        request.Content = json is null ? null : new StringContent(json.Replace('\'', '"'), Encoding.UTF8, "application/json");
+        request.Content = json is null
+            ? null
+            : new StringContent(json.Replace('\'', '"'), Encoding.UTF8, "application/json");
         foreach (var (name, value) in headers.Append(("GrainDb-Timeout", "60s")))
             request.Headers.TryAddWithoutValidation(name, value);
         using var response = await Client.SendAsync(request, Token);
-        return new((int)response.StatusCode, await response.Content.ReadAsStringAsync(Token), response.Headers.ToString());
+        return new(
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(Token),
+            response.Headers.ToString()
+        );
     }
 
     /// <summary>Sends what an HTTP client would refuse or mend.</summary>
@@ -105,14 +161,20 @@ public sealed class ClosedServer : IAsyncLifetime
         await socket.ConnectAsync(Client.BaseAddress!.Host, Client.BaseAddress.Port, Token);
         await using var tls = new SslStream(socket.GetStream());
         await tls.AuthenticateAsClientAsync(Tls, Token);
-        await tls.WriteAsync(Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: db.example\r\nConnection: close\r\nGrainDb-Timeout: 60s\r\n{header}\r\n\r\n"), Token);
+        await tls.WriteAsync(
+            Encoding.ASCII.GetBytes(
+                $"{line} HTTP/1.1\r\nHost: db.example\r\nConnection: close\r\nGrainDb-Timeout: 60s\r\n{header}\r\n\r\n"
+            ),
+            Token
+        );
         using var reader = new StreamReader(tls);
         return await reader.ReadToEndAsync(Token);
     }
 
     public async Task UntilAsync(Func<Task<bool>> holds)
     {
-        for (var waiting = Stopwatch.StartNew(); !await holds(); await Task.Delay(20, Token)) // another process has no event to wait for
+        // Another process has no event to wait for.
+        for (var waiting = Stopwatch.StartNew(); !await holds(); await Task.Delay(20, Token))
         {
             if (Process.HasExited || waiting.Elapsed > Hanging.Limit)
                 Assert.Fail(Process.Errors);

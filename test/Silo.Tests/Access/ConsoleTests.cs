@@ -14,9 +14,16 @@ public sealed class ConsoleTests(ClosedServer server)
         Assert.Contains("default-src 'none'; script-src 'self';", page.Headers, StringComparison.Ordinal);
 
         var folder = Path.Combine(Repository.Root, "src", "Api", "Console");
-        foreach (var file in Directory.GetFiles(folder, "*", SearchOption.AllDirectories).Where(file => Path.GetExtension(file) is ".js" or ".css" or ".svg"))
+        foreach (
+            var file in Directory
+                .GetFiles(folder, "*", SearchOption.AllDirectories)
+                .Where(file => Path.GetExtension(file) is ".js" or ".css" or ".svg")
+        )
         {
-            var reply = await server.SendAsync(null, $"GET /console/{Path.GetRelativePath(folder, file).Replace('\\', '/')}");
+            var reply = await server.SendAsync(
+                null,
+                $"GET /console/{Path.GetRelativePath(folder, file).Replace('\\', '/')}"
+            );
             Assert.Equal(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken), reply.Text);
         }
 
@@ -27,8 +34,16 @@ public sealed class ConsoleTests(ClosedServer server)
     [Fact]
     public async Task A_key_learns_its_own_role_and_scopes()
     {
-        var scoped = (await server.SendAsync(await server.CreateAsync("writer", "'keyspaces':[{'name':'shop','prefix':'a'}]"), "GET /v1/whoami")).Json;
-        Assert.Equal(("writer", """[{"name":"shop","prefix":"a"}]"""), ((string?)scoped["role"], scoped["keyspaces"]?.ToJsonString()));
+        var scoped = (
+            await server.SendAsync(
+                await server.CreateAsync("writer", "'keyspaces':[{'name':'shop','prefix':'a'}]"),
+                "GET /v1/whoami"
+            )
+        ).Json;
+        Assert.Equal(
+            ("writer", """[{"name":"shop","prefix":"a"}]"""),
+            ((string?)scoped["role"], scoped["keyspaces"]?.ToJsonString())
+        );
 
         var admin = (await server.SendAsync(server.Admin, "GET /v1/whoami")).Json;
         Assert.Equal("admin", (string?)admin["role"]);

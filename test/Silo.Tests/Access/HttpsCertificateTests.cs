@@ -35,7 +35,9 @@ public sealed class HttpsCertificateTests : IDisposable
 
     [Fact]
     public void A_certificate_without_its_key_prevents_the_start() =>
-        Assert.Throws<StartRefusedException>(() => new HttpsCertificate(Write("cert", TestCertificate.Create().Certificate), keyPath: null, _time));
+        Assert.Throws<StartRefusedException>(() =>
+            new HttpsCertificate(Write("cert", TestCertificate.Create().Certificate), keyPath: null, _time)
+        );
 
     private string Write(string name, string text)
     {

@@ -10,31 +10,64 @@ public sealed class RoleTests(ClosedServer server)
 
     private static readonly (string Line, string Role, bool Scopes)[] Pages =
     [
-        ("GET /", "reader", true), ("GET /docs/", "reader", true), ("GET /docs/scalar.js", "reader", true), ("GET /openapi/v1.json", "reader", true),
-        ("GET /metrics", "reader", false), ("GET /dashboard/", "operator", false), ("GET /dashboard/version", "operator", false),
+        ("GET /", "reader", true),
+        ("GET /docs/", "reader", true),
+        ("GET /docs/scalar.js", "reader", true),
+        ("GET /openapi/v1.json", "reader", true),
+        ("GET /metrics", "reader", false),
+        ("GET /dashboard/", "operator", false),
+        ("GET /dashboard/version", "operator", false),
     ];
 
     /// <summary>The pages, and every route of the committed OpenAPI document.</summary>
     private static readonly (string Line, string Role, bool Scopes)[] Routes =
     [
         .. Pages,
-        .. from path in JsonNode.Parse(File.ReadAllText(Path.Combine(Repository.Root, "docs", "openapi.json")))!["paths"]!.AsObject()
-           from method in path.Value!.AsObject()
-           select ($"{method.Key.ToUpperInvariant()} {string.Concat(path.Key.Split('{', '}'))}", (string)method.Value!["x-role"]!, (bool)method.Value["x-scopes"]!),
+        .. from path in JsonNode.Parse(File.ReadAllText(Path.Combine(Repository.Root, "docs", "openapi.json")))![
+            "paths"
+        ]!.AsObject()
+        from method in path.Value!.AsObject()
+        select (
+            $"{method.Key.ToUpperInvariant()} {string.Concat(path.Key.Split('{', '}'))}",
+            (string)method.Value!["x-role"]!,
+            (bool)method.Value["x-scopes"]!
+        ),
     ];
 
     [Fact]
     public async Task Every_route_gives_the_same_refusal_to_a_missing_wrong_expired_or_revoked_key()
     {
-        var (expired, revoked) = (await server.CreateAsync("admin", "'expires':'1ms'"), await server.CreateAsync("admin"));
-        Assert.Equal(204, (await server.SendAsync(revoked, $"DELETE /v1/admin/keys/{ClosedServer.IdOf(revoked)}")).Status);
-        await server.UntilAsync(async () => (await server.SendAsync(expired, "GET /")).Status == 401 && (await server.SendAsync(revoked, "GET /")).Status == 401);
+        var (expired, revoked) = (
+            await server.CreateAsync("admin", "'expires':'1ms'"),
+            await server.CreateAsync("admin")
+        );
+        Assert.Equal(
+            204,
+            (await server.SendAsync(revoked, $"DELETE /v1/admin/keys/{ClosedServer.IdOf(revoked)}")).Status
+        );
+        await server.UntilAsync(async () =>
+            (await server.SendAsync(expired, "GET /")).Status == 401
+            && (await server.SendAsync(revoked, "GET /")).Status == 401
+        );
         var texts = new HashSet<string>();
 
         Assert.Contains(("POST /v1/admin/keys", "admin", false), Routes);
-        foreach (var line in Routes.Select(route => route.Line).Concat(["GET /nothing", "PATCH /v1/batch", "GET /v1/kv/default", "HEAD /metrics"]))
+        foreach (
+            var line in Routes
+                .Select(route => route.Line)
+                .Concat(["GET /nothing", "PATCH /v1/batch", "GET /v1/kv/default", "HEAD /metrics"])
+        )
         {
-            foreach (var secret in new[] { null, "wrong", server.Admin[..^1] + (server.Admin[^1] == '0' ? '1' : '0'), expired, revoked })
+            foreach (
+                var secret in new[]
+                {
+                    null,
+                    "wrong",
+                    server.Admin[..^1] + (server.Admin[^1] == '0' ? '1' : '0'),
+                    expired,
+                    revoked,
+                }
+            )
             {
                 var reply = await server.SendAsync(secret, line);
                 Assert.Equal((line, 401), (line, reply.Status));
@@ -59,8 +92,14 @@ public sealed class RoleTests(ClosedServer server)
         foreach (var route in Routes.Where(route => Array.IndexOf(Roles, route.Role) >= Array.IndexOf(Roles, role)))
         {
             // The unknown parameter keeps an admitted request from having an effect.
-            var reply = await server.SendAsync(secret, route.Line.Replace("txn/id", $"txn/{transaction}", StringComparison.Ordinal) + "?unknown=1");
-            Assert.True(route.Role == role ? reply.Status is not (401 or 403) : reply.Status == 403, $"{route.Line}: {reply.Status}");
+            var reply = await server.SendAsync(
+                secret,
+                route.Line.Replace("txn/id", $"txn/{transaction}", StringComparison.Ordinal) + "?unknown=1"
+            );
+            Assert.True(
+                route.Role == role ? reply.Status is not (401 or 403) : reply.Status == 403,
+                $"{route.Line}: {reply.Status}"
+            );
         }
     }
 
@@ -72,7 +111,14 @@ public sealed class RoleTests(ClosedServer server)
         var admitted = new List<string>();
         foreach (var route in Routes)
         {
-            if ((await server.SendAsync(secret, route.Line.Replace("txn/id", $"txn/{transaction}", StringComparison.Ordinal))).Status == 403)
+            if (
+                (
+                    await server.SendAsync(
+                        secret,
+                        route.Line.Replace("txn/id", $"txn/{transaction}", StringComparison.Ordinal)
+                    )
+                ).Status == 403
+            )
                 continue;
             Assert.True(route.Scopes, route.Line);
             admitted.Add(route.Line);
@@ -81,10 +127,25 @@ public sealed class RoleTests(ClosedServer server)
         // ScopeTests has those that name their data elsewhere.
         Assert.Equal(
             [
-                "GET /", "GET /docs/", "GET /docs/scalar.js", "GET /health/live", "GET /health/ready", "GET /health/startup", "GET /openapi/v1.json", "GET /problems/code",
-                "GET /v1/conflicts", "GET /v1/keyspaces", "GET /v1/txn/id", "GET /v1/whoami", "POST /v1/batch", "POST /v1/conflicts/id/resolve", "POST /v1/transact", "POST /v1/txn",
+                "GET /",
+                "GET /docs/",
+                "GET /docs/scalar.js",
+                "GET /health/live",
+                "GET /health/ready",
+                "GET /health/startup",
+                "GET /openapi/v1.json",
+                "GET /problems/code",
+                "GET /v1/conflicts",
+                "GET /v1/keyspaces",
+                "GET /v1/txn/id",
+                "GET /v1/whoami",
+                "POST /v1/batch",
+                "POST /v1/conflicts/id/resolve",
+                "POST /v1/transact",
+                "POST /v1/txn",
             ],
-            admitted.Order(StringComparer.Ordinal));
+            admitted.Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -108,6 +169,10 @@ public sealed class RoleTests(ClosedServer server)
     public async Task A_malformed_header_gets_a_problem_document_through_TLS()
     {
         foreach (var value in new[] { $"Bearer {server.Admin}", server.AsPassword(server.Admin).Item2 })
-            Assert.Contains("\"invalid_request\"", await server.SendRawAsync("GET /", $"Authorization : {value}"), StringComparison.Ordinal);
+            Assert.Contains(
+                "\"invalid_request\"",
+                await server.SendRawAsync("GET /", $"Authorization : {value}"),
+                StringComparison.Ordinal
+            );
     }
 }

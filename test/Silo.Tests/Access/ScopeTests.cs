@@ -10,7 +10,9 @@ namespace GrainDb.Silo.Tests.Access;
 [Collection(nameof(ClosedServer))]
 public sealed class ScopeTests(ClosedServer server)
 {
-    private const string Scopes = "'keyspaces':[{'name':'sorted','prefix':'a/'},{'name':'sorted','prefix':'c/'},{'name':'hashed','prefix':'a/'},{'name':'cache','prefix':'a/'}]";
+    private const string Scopes =
+        "'keyspaces':[{'name':'sorted','prefix':'a/'},{'name':'sorted','prefix':'c/'},{'name':'hashed',"
+        + "'prefix':'a/'},{'name':'cache','prefix':'a/'}]";
 
     /// <summary>In each request, <c>@</c> stands for a prefix, and <c>TXN</c> for a transaction of the key.</summary>
     [Theory]
@@ -28,7 +30,11 @@ public sealed class ScopeTests(ClosedServer server)
     [InlineData("GET TXN/kv/sorted?prefix=@", null, 200)]
     [InlineData("PUT TXN/kv/sorted/@t", "1", 204)]
     [InlineData("POST /v1/transact", "{'checks':[{'keyspace':'sorted','key':'@none','exists':false}]}", 200)]
-    [InlineData("POST /v1/transact", "{'reads':[{'keyspace':'sorted','key':'a/k'},{'keyspace':'sorted','key':'@k'}]}", 200)]
+    [InlineData(
+        "POST /v1/transact",
+        "{'reads':[{'keyspace':'sorted','key':'a/k'},{'keyspace':'sorted','key':'@k'}]}",
+        200
+    )]
     [InlineData("POST /v1/transact", "{'reads':[{'keyspace':'sorted','prefix':'@'}]}", 200)]
     [InlineData("POST /v1/transact", "{'writes':[{'increment':{'keyspace':'sorted','key':'@n'}}]}", 200)]
     public async Task A_request_works_inside_the_prefix_and_not_beside_it(string line, string? json, int status)
@@ -37,7 +43,11 @@ public sealed class ScopeTests(ClosedServer server)
         line = line.Replace("TXN", await BeginAsync(secret), StringComparison.Ordinal);
         foreach (var (prefix, expected) in new[] { ("a/", status), ("b/", 403), ("a", 403), ("", 403) })
         {
-            var reply = await server.SendAsync(secret, line.Replace("@", prefix, StringComparison.Ordinal), json?.Replace("@", prefix, StringComparison.Ordinal));
+            var reply = await server.SendAsync(
+                secret,
+                line.Replace("@", prefix, StringComparison.Ordinal),
+                json?.Replace("@", prefix, StringComparison.Ordinal)
+            );
             Assert.True(reply.Status == expected, $"'{prefix}': {reply.Status} {reply.Text}");
         }
     }
@@ -49,9 +59,16 @@ public sealed class ScopeTests(ClosedServer server)
         var details = new HashSet<string?>();
         string[] lines =
         [
-            "GET /v1/kv/default/a/k", "GET /v1/kv/absent/a/k", "GET /v1/keyspaces/default", "GET /v1/keyspaces/absent", "GET /v1/kv/sorted?key64=Yi9r", "GET /v1/kv/sorted?start=a/",
-            "GET /v1/kv/sorted?start=a/&end=c/z", "GET /v1/conflicts?keyspace=cache",
-            $"POST /v1/conflicts/{new ConflictId("cache", "b/k"u8.ToArray(), new(new(1), new(Guid.NewGuid(), 1))).Format()}/resolve",
+            "GET /v1/kv/default/a/k",
+            "GET /v1/kv/absent/a/k",
+            "GET /v1/keyspaces/default",
+            "GET /v1/keyspaces/absent",
+            "GET /v1/kv/sorted?key64=Yi9r",
+            "GET /v1/kv/sorted?start=a/",
+            "GET /v1/kv/sorted?start=a/&end=c/z",
+            "GET /v1/conflicts?keyspace=cache",
+            "POST /v1/conflicts/"
+                + $"{new ConflictId("cache", "b/k"u8.ToArray(), new(new(1), new(Guid.NewGuid(), 1))).Format()}/resolve",
         ];
         foreach (var line in lines)
         {
@@ -62,25 +79,40 @@ public sealed class ScopeTests(ClosedServer server)
 
         Assert.Single(details);
         var list = await server.SendAsync(secret, "GET /v1/keyspaces");
-        Assert.Equal(["cache", "hashed", "sorted"], list.Json["keyspaces"]!.AsArray().Select(keyspace => (string)keyspace!["name"]!));
-        Assert.DoesNotContain("b/split", list.Text + (await server.SendAsync(secret, "GET /v1/keyspaces/sorted")).Text, StringComparison.Ordinal);
-        Assert.Contains("key_not_found", await server.SendRawAsync("GET /v1/kv/sorted/a/../../../admin/keys", $"Authorization: Bearer {secret}"), StringComparison.Ordinal);
+        Assert.Equal(
+            ["cache", "hashed", "sorted"],
+            list.Json["keyspaces"]!.AsArray().Select(keyspace => (string)keyspace!["name"]!)
+        );
+        Assert.DoesNotContain(
+            "b/split",
+            list.Text + (await server.SendAsync(secret, "GET /v1/keyspaces/sorted")).Text,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "key_not_found",
+            await server.SendRawAsync("GET /v1/kv/sorted/a/../../../admin/keys", $"Authorization: Bearer {secret}"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Batches_and_transactions_check_the_role_and_scope_of_each_operation()
     {
         const string Delete = "{'delete':{'keyspace':'sorted','key':'a/none'}}";
-        const string Batch = $"{{'ops':[{Delete},"
-            + "{'get':{'keyspace':'sorted','key':'a/none'}},{'get':{'keyspace':'sorted','key':'b/k'}},{'get':{'keyspace':'absent','key':'a/k'}},"
-            + "{'put':{'keyspace':'cache','key':'b/k','value':''}},{'get':{'keyspace':'system.meta','key':'catalog'}}]}";
+        const string Batch =
+            $"{{'ops':[{Delete},{{'get':{{'keyspace':'sorted','key':'a/none'}}}},{{'get':{{'keyspace':'sorted',"
+            + "'key':'b/k'}},{'get':{'keyspace':'absent','key':'a/k'}},{'put':{'keyspace':'cache','key':'b/k',"
+            + "'value':''}},{'get':{'keyspace':'system.meta','key':'catalog'}}]}";
         var (writer, reader) = (await server.CreateAsync("writer", Scopes), await server.CreateAsync("reader"));
 
         Assert.Equal([204, 404, 403, 403, 403, 403], await RunAsync(writer));
         Assert.Equal([403, 404, 404, 404, 403, 403], await RunAsync(reader));
         Assert.Equal(403, (await server.SendAsync(reader, "POST /v1/transact", $"{{'writes':[{Delete}]}}")).Status);
 
-        async Task<IEnumerable<int>> RunAsync(string secret) => (await server.SendAsync(secret, "POST /v1/batch", Batch)).Json["results"]!.AsArray().Select(result => (int)result!["status"]!);
+        async Task<IEnumerable<int>> RunAsync(string secret) =>
+            (await server.SendAsync(secret, "POST /v1/batch", Batch)).Json["results"]!
+                .AsArray()
+                .Select(result => (int)result!["status"]!);
     }
 
     [Theory]
@@ -88,7 +120,8 @@ public sealed class ScopeTests(ClosedServer server)
     [InlineData("GET /v1/history/system.meta/catalog", null)]
     [InlineData("GET /v1/watch/system.audit?wait=0s", null)]
     [InlineData("POST /v1/transact", "{'reads':[{'keyspace':'system.meta','prefix':'apikey/'}]}")]
-    public async Task System_keyspaces_are_closed_even_to_an_admin(string line, string? json) => Assert.Equal(403, (await server.SendAsync(server.Admin, line, json)).Status);
+    public async Task System_keyspaces_are_closed_even_to_an_admin(string line, string? json) =>
+        Assert.Equal(403, (await server.SendAsync(server.Admin, line, json)).Status);
 
     [Fact]
     public async Task A_transaction_belongs_to_the_key_that_began_it()
@@ -96,7 +129,15 @@ public sealed class ScopeTests(ClosedServer server)
         var (owner, other) = (await server.CreateAsync("writer", Scopes), await server.CreateAsync("writer", Scopes));
         var transaction = await BeginAsync(owner);
 
-        foreach (var line in new[] { $"DELETE {transaction}/kv/sorted/a/own", $"GET {transaction}/kv/sorted?prefix=a/", $"POST {transaction}/keepalive", $"POST {transaction}/commit" })
+        foreach (
+            var line in new[]
+            {
+                $"DELETE {transaction}/kv/sorted/a/own",
+                $"GET {transaction}/kv/sorted?prefix=a/",
+                $"POST {transaction}/keepalive",
+                $"POST {transaction}/commit",
+            }
+        )
         {
             Assert.Equal(403, (await server.SendAsync(other, line)).Status);
             Assert.InRange((await server.SendAsync(owner, line)).Status, 200, 204);
@@ -111,7 +152,9 @@ public sealed class ScopeTests(ClosedServer server)
 
         async Task<IEnumerable<string>> ConflictAsync(string secret)
         {
-            var transaction = $"/v1/txn/{(await server.SendAsync(secret, "POST /v1/txn", "{'isolation':'serializable'}")).Json["id"]}";
+            var transaction =
+                "/v1/txn/"
+                + $"{(await server.SendAsync(secret, "POST /v1/txn", "{'isolation':'serializable'}")).Json["id"]}";
             await server.SendAsync(secret, $"GET {transaction}/kv/hashed?prefix=a/");
             await server.SendAsync(secret, $"PUT {transaction}/kv/hashed/a/sum", "1");
             await server.SendAsync(server.Admin, "PUT /v1/kv/hashed/a/changed", "1");
@@ -125,12 +168,27 @@ public sealed class ScopeTests(ClosedServer server)
     [Fact]
     public async Task An_idempotency_key_is_shared_only_by_keys_with_the_same_scopes()
     {
-        var (first, successor) = (await server.CreateAsync("writer", Scopes), await server.CreateAsync("writer", Scopes));
+        var (first, successor) = (
+            await server.CreateAsync("writer", Scopes),
+            await server.CreateAsync("writer", Scopes)
+        );
         var other = await server.CreateAsync("writer", "'keyspaces':[{'name':'hashed','prefix':'x/'}]");
 
-        Assert.Equal(201, (await server.SendAsync(other, "PUT /v1/kv/hashed/x/once", "1", ("Idempotency-Key", "same"))).Status);
-        Assert.Equal(201, (await server.SendAsync(first, "PUT /v1/kv/hashed/a/once", "1", ("Idempotency-Key", "same"))).Status);
-        Assert.Contains("Replay: true", (await server.SendAsync(successor, "PUT /v1/kv/hashed/a/once", "1", ("Idempotency-Key", "\"same\""))).Headers, StringComparison.Ordinal);
+        Assert.Equal(
+            201,
+            (await server.SendAsync(other, "PUT /v1/kv/hashed/x/once", "1", ("Idempotency-Key", "same"))).Status
+        );
+        Assert.Equal(
+            201,
+            (await server.SendAsync(first, "PUT /v1/kv/hashed/a/once", "1", ("Idempotency-Key", "same"))).Status
+        );
+        Assert.Contains(
+            "Replay: true",
+            (
+                await server.SendAsync(successor, "PUT /v1/kv/hashed/a/once", "1", ("Idempotency-Key", "\"same\""))
+            ).Headers,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -144,9 +202,13 @@ public sealed class ScopeTests(ClosedServer server)
         var line = $"GET {(inTransaction ? await BeginAsync(secret) : "/v1")}/kv/hashed?prefix=a/paged/&limit=1";
 
         var keys = new List<string>();
-        for (var cursor = ""; cursor is not null;)
+        for (var cursor = ""; cursor is not null; )
         {
-            Assert.DoesNotContain("/paged/", Encoding.Latin1.GetString(Base64Url.DecodeFromChars(cursor)), StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                "/paged/",
+                Encoding.Latin1.GetString(Base64Url.DecodeFromChars(cursor)),
+                StringComparison.Ordinal
+            );
             var page = (await server.SendAsync(secret, cursor.Length == 0 ? line : $"{line}&cursor={cursor}")).Json;
             keys.AddRange(page["items"]!.AsArray().Select(item => (string)item!["key"]!));
             cursor = (string?)page["cursor"];
@@ -165,13 +227,22 @@ public sealed class ScopeTests(ClosedServer server)
         foreach (var key in new[] { "l", "m", "n" })
             await server.SendAsync(server.Admin, $"PUT /v1/kv/sorted/{key}", "1");
         var line = $"GET /v1/kv/sorted?prefix=m&reverse={(reverse ? "true" : "false")}";
-        Assert.True(Timestamp.TryParse((string?)(await server.SendAsync(server.Admin, line)).Json["readTimestamp"], out var at));
-        var hash = ScanCursor.Hash("sorted", new ScanQuery("m"u8.ToArray(), "n"u8.ToArray(), default, 1, reverse, KeysOnly: false, ResumeKey: null));
+        Assert.True(
+            Timestamp.TryParse((string?)(await server.SendAsync(server.Admin, line)).Json["readTimestamp"], out var at)
+        );
+        var hash = ScanCursor.Hash(
+            "sorted",
+            new ScanQuery("m"u8.ToArray(), "n"u8.ToArray(), default, 1, reverse, KeysOnly: false, ResumeKey: null)
+        );
 
-        var page = await server.SendAsync(server.Admin, $"{line}&cursor={new ScanCursor(hash, at, Encoding.ASCII.GetBytes(resume)).Format()}");
+        var page = await server.SendAsync(
+            server.Admin,
+            $"{line}&cursor={new ScanCursor(hash, at, Encoding.ASCII.GetBytes(resume)).Format()}"
+        );
 
         Assert.Equal("m", (string?)Assert.Single(page.Json["items"]!.AsArray())!["key"]);
     }
 
-    private async Task<string> BeginAsync(string secret) => $"/v1/txn/{(await server.SendAsync(secret, "POST /v1/txn")).Json["id"]}";
+    private async Task<string> BeginAsync(string secret) =>
+        $"/v1/txn/{(await server.SendAsync(secret, "POST /v1/txn")).Json["id"]}";
 }

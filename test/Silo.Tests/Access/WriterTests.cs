@@ -16,8 +16,12 @@ public sealed class WriterTests(ClosedServer server)
         await WriteAsync("DELETE /v1/kv/sorted/a/signed");
         await WriteAsync("POST /v1/batch", $"{{'ops':[{{'put':{{{Here},'value':'2'}}}}]}}");
         await WriteAsync("POST /v1/transact", $"{{'writes':[{{'increment':{{{Here}}}}}]}}");
-        await WriteAsync("POST /v1/transact", $"{{'writes':[{{'increment':{{{Here}}}}},{{'increment':{{{OtherRange}}}}}]}}");
-        await WriteAsync("GET /v1/kv/sorted/c/signed"); // waits for the decision; until then the next commit would conflict
+        await WriteAsync(
+            "POST /v1/transact",
+            $"{{'writes':[{{'increment':{{{Here}}}}},{{'increment':{{{OtherRange}}}}}]}}"
+        );
+        // Waits for the decision; until then the next commit would conflict.
+        await WriteAsync("GET /v1/kv/sorted/c/signed");
         var transaction = (string)(await WriteAsync("POST /v1/txn", "{}")).Json["id"]!;
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/a/signed");
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/c/signed");
@@ -38,7 +42,10 @@ public sealed class WriterTests(ClosedServer server)
     [Fact]
     public async Task A_key_with_scopes_sees_only_its_own_name_and_a_revoked_key_has_none()
     {
-        var (other, scoped) = (await server.CreateAsync("operator"), await server.CreateAsync("writer", "'keyspaces':[{'name':'sorted'}]"));
+        var (other, scoped) = (
+            await server.CreateAsync("operator"),
+            await server.CreateAsync("writer", "'keyspaces':[{'name':'sorted'}]")
+        );
         await server.SendAsync(other, "PUT /v1/kv/sorted/a/named", "1");
         await server.SendAsync(scoped, "PUT /v1/kv/sorted/a/named", "2");
         string[] withoutOther = [$"{ClosedServer.IdOf(scoped)} a writer", $"{ClosedServer.IdOf(other)} "];
@@ -52,5 +59,9 @@ public sealed class WriterTests(ClosedServer server)
     }
 
     private async Task<string[]> WritersAsync(string secret, string key) =>
-        [.. (await server.SendAsync(secret, $"GET /v1/history/sorted/{key}")).Json["versions"]!.AsArray().Select(row => $"{row!["writer"]?["id"]} {row["writer"]?["name"]}")];
+        [
+            .. (await server.SendAsync(secret, $"GET /v1/history/sorted/{key}")).Json["versions"]!
+                .AsArray()
+                .Select(row => $"{row!["writer"]?["id"]} {row["writer"]?["name"]}"),
+        ];
 }

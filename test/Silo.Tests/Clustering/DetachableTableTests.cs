@@ -16,8 +16,16 @@ public sealed class DetachableTableTests : IDisposable
     public DetachableTableTests()
     {
         _own = TableFixture.NewEntry(_fixture.NewAddress(), SiloStatus.Joining);
-        var members = new[] { _own.SiloAddress, _fixture.NewAddress(2) }.ToImmutableDictionary(silo => silo, silo => new ClusterMember(silo, SiloStatus.Active, "node"));
-        _table = new DetachableTable(_fixture.NewTable(_own.SiloAddress), _own.SiloAddress, () => new ClusterMembershipSnapshot(members, new MembershipVersion(ViewVersion)), _loss);
+        var members = new[] { _own.SiloAddress, _fixture.NewAddress(2) }.ToImmutableDictionary(
+            silo => silo,
+            silo => new ClusterMember(silo, SiloStatus.Active, "node")
+        );
+        _table = new DetachableTable(
+            _fixture.NewTable(_own.SiloAddress),
+            _own.SiloAddress,
+            () => new ClusterMembershipSnapshot(members, new MembershipVersion(ViewVersion)),
+            _loss
+        );
     }
 
     public void Dispose() => _fixture.Dispose();
@@ -46,7 +54,11 @@ public sealed class DetachableTableTests : IDisposable
 
         var writing = _table.UpdateRow(_own, "stale", version.Next());
 
-        Assert.Contains("at the same moment", await _loss.Reason.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.Contains(
+            "at the same moment",
+            await _loss.Reason.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
         Assert.False(writing.IsCompleted);
         _table.Detach();
         Assert.True(await writing);
@@ -60,7 +72,11 @@ public sealed class DetachableTableTests : IDisposable
         _own.Status = SiloStatus.Active;
         Assert.True(await _table.UpdateRow(_own, etag, version.Next()));
 
-        Assert.False(await _table.UpdateRow(_own, etag, version.Next()).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
+        Assert.False(
+            await _table
+                .UpdateRow(_own, etag, version.Next())
+                .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+        );
         Assert.False(_loss.Reason.IsCompleted);
     }
 

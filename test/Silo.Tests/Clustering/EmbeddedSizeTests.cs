@@ -29,7 +29,9 @@ public sealed class EmbeddedSizeTests : IDisposable
         Assert.Equal((5, null, null), (size.Nodes, size.Wanted, size.WantedAgainFrom));
     }
 
-    /// <summary>The process was killed after the cluster had removed the node, and before its files were deleted.</summary>
+    /// <summary>
+    /// The process was killed after the cluster had removed the node, and before its files were deleted.
+    /// </summary>
     [Theory]
     [InlineData("5", 5)]
     [InlineData("3", 4)]
@@ -73,6 +75,8 @@ public sealed class EmbeddedSizeTests : IDisposable
     private EmbeddedSize Start(params string[] args)
     {
         var serve = Assert.IsType<Invocation.Serve>(CommandLineParser.Parse([.. args, "--data", _directory]));
-        return EmbeddedSize.Prepare(Assert.IsType<EmbeddedOptions>(ServerOptionsReader.Read(new ConfigurationBuilder().Build(), serve.Settings)));
+        return EmbeddedSize.Prepare(
+            Assert.IsType<EmbeddedOptions>(ServerOptionsReader.Read(new ConfigurationBuilder().Build(), serve.Settings))
+        );
     }
 }

@@ -13,7 +13,9 @@ public sealed class FileMembershipDamageTests : IDisposable
     private async Task<FileMembershipTable> TableWithOneRowAsync()
     {
         var table = await _fixture.StartTableAsync();
-        Assert.True(await table.InsertRow(_fixture.NewRunningEntry(SiloStatus.Active), (await table.ReadAll()).Version.Next()));
+        Assert.True(
+            await table.InsertRow(_fixture.NewRunningEntry(SiloStatus.Active), (await table.ReadAll()).Version.Next())
+        );
         return table;
     }
 
@@ -50,7 +52,11 @@ public sealed class FileMembershipDamageTests : IDisposable
         var table = await TableWithOneRowAsync();
         await File.WriteAllTextAsync(_fixture.TablePath, "{}", TestContext.Current.CancellationToken);
         var refused = await Assert.ThrowsAsync<MembershipTableDamagedException>(table.ReadAll);
-        Assert.Equal($"membership table {_fixture.TablePath} is not a membership table; stop all nodes that use it, delete it, and start them again", refused.Message);
+        Assert.Equal(
+            $"membership table {_fixture.TablePath} is not a membership table; "
+                + "stop all nodes that use it, delete it, and start them again",
+            refused.Message
+        );
     }
 
     [Fact]
@@ -59,9 +65,13 @@ public sealed class FileMembershipDamageTests : IDisposable
         var table = await TableWithOneRowAsync();
         var data = await table.ReadAll();
         await File.WriteAllTextAsync(_fixture.TablePath, "", TestContext.Current.CancellationToken);
-        await Assert.ThrowsAsync<MembershipTableDamagedException>(() => table.InsertRow(_fixture.NewRunningEntry(), data.Version.Next()));
+        await Assert.ThrowsAsync<MembershipTableDamagedException>(() =>
+            table.InsertRow(_fixture.NewRunningEntry(), data.Version.Next())
+        );
         await Assert.ThrowsAsync<MembershipTableDamagedException>(() => table.UpdateIAmAlive(data.Members[0].Item1));
-        await Assert.ThrowsAsync<MembershipTableDamagedException>(() => _fixture.NewTable().InitializeMembershipTable(true));
+        await Assert.ThrowsAsync<MembershipTableDamagedException>(() =>
+            _fixture.NewTable().InitializeMembershipTable(true)
+        );
         Assert.Equal(0, new FileInfo(_fixture.TablePath).Length);
     }
 
@@ -71,7 +81,9 @@ public sealed class FileMembershipDamageTests : IDisposable
         var table = await TableWithOneRowAsync();
         File.Delete(_fixture.TablePath);
         await Assert.ThrowsAsync<MembershipTableDamagedException>(table.ReadAll);
-        await Assert.ThrowsAsync<MembershipTableDamagedException>(() => _fixture.NewTable().InitializeMembershipTable(true));
+        await Assert.ThrowsAsync<MembershipTableDamagedException>(() =>
+            _fixture.NewTable().InitializeMembershipTable(true)
+        );
         Assert.False(File.Exists(_fixture.TablePath));
     }
 
@@ -79,8 +91,13 @@ public sealed class FileMembershipDamageTests : IDisposable
     public async Task A_table_of_another_cluster_is_refused()
     {
         await TableWithOneRowAsync();
-        var refused = await Assert.ThrowsAsync<MembershipTableDamagedException>(() => _fixture.NewTable(clusterId: "other").InitializeMembershipTable(true));
-        Assert.Equal($"membership table {_fixture.TablePath} belongs to cluster 'test', this node to 'other'", refused.Message);
+        var refused = await Assert.ThrowsAsync<MembershipTableDamagedException>(() =>
+            _fixture.NewTable(clusterId: "other").InitializeMembershipTable(true)
+        );
+        Assert.Equal(
+            $"membership table {_fixture.TablePath} belongs to cluster 'test', this node to 'other'",
+            refused.Message
+        );
     }
 
     [Fact]

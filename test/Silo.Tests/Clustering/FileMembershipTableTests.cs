@@ -116,7 +116,8 @@ public sealed class FileMembershipTableTests : IDisposable
 
         var beat = entry.IAmAliveTime.AddMinutes(5);
         await table.UpdateIAmAlive(new MembershipEntry { SiloAddress = entry.SiloAddress, IAmAliveTime = beat });
-        await table.UpdateIAmAlive(new MembershipEntry { SiloAddress = _fixture.NewAddress(), IAmAliveTime = beat }); // unknown: nothing
+        // Unknown: nothing.
+        await table.UpdateIAmAlive(new MembershipEntry { SiloAddress = _fixture.NewAddress(), IAmAliveTime = beat });
 
         var after = await table.ReadAll();
         Assert.Equal(before.Version, after.Version);
@@ -131,9 +132,12 @@ public sealed class FileMembershipTableTests : IDisposable
     {
         var table = await _fixture.StartTableAsync();
         foreach (var status in Enum.GetValues<SiloStatus>())
-            Assert.True(await table.InsertRow(_fixture.NewRunningEntry(status), (await table.ReadAll()).Version.Next()));
+            Assert.True(
+                await table.InsertRow(_fixture.NewRunningEntry(status), (await table.ReadAll()).Version.Next())
+            );
         var recent = _fixture.NewRunningEntry(SiloStatus.Dead);
-        recent.SuspectTimes = [Tuple.Create(recent.SiloAddress, recent.IAmAliveTime.AddDays(2))]; // declared dead lately
+        // Declared dead lately.
+        recent.SuspectTimes = [Tuple.Create(recent.SiloAddress, recent.IAmAliveTime.AddDays(2))];
         await table.InsertRow(recent, (await table.ReadAll()).Version.Next());
         var version = (await table.ReadAll()).Version;
 
@@ -164,14 +168,23 @@ public sealed class FileMembershipTableTests : IDisposable
         var tables = await Task.WhenAll(Enumerable.Range(0, Racers).Select(_ => _fixture.StartTableAsync()));
         var entry = _fixture.NewRunningEntry();
         var start = (await tables[0].ReadAll()).Version.Next();
-        var inserted = await Task.WhenAll(tables.Select(table => Task.Run(() => table.InsertRow(entry, start), TestContext.Current.CancellationToken)));
+        var inserted = await Task.WhenAll(
+            tables.Select(table => Task.Run(() => table.InsertRow(entry, start), TestContext.Current.CancellationToken))
+        );
         Assert.Single(inserted, true);
 
         for (var round = 0; round < rounds; round++)
         {
             var data = await tables[0].ReadAll();
             var etag = data.TryGet(entry.SiloAddress)!.Item2;
-            var updated = await Task.WhenAll(tables.Select(table => Task.Run(() => table.UpdateRow(entry, etag, data.Version.Next()), TestContext.Current.CancellationToken)));
+            var updated = await Task.WhenAll(
+                tables.Select(table =>
+                    Task.Run(
+                        () => table.UpdateRow(entry, etag, data.Version.Next()),
+                        TestContext.Current.CancellationToken
+                    )
+                )
+            );
             Assert.Single(updated, true);
         }
 
@@ -185,25 +198,26 @@ public sealed class FileMembershipTableTests : IDisposable
         var changes = 20;
         var tables = await Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => _fixture.StartTableAsync()));
         var entries = tables.Select(_ => _fixture.NewRunningEntry()).ToList();
-        await Task.WhenAll(tables.Zip(entries, (table, entry) => Task.Run(async () =>
-        {
-            while (!await table.InsertRow(entry, (await table.ReadAll()).Version.Next()))
-            {
-            }
+        await Task.WhenAll(tables.Zip(entries, (table, entry) => Task.Run(
+                    async () =>
+                    {
+                        while (!await table.InsertRow(entry, (await table.ReadAll()).Version.Next())) { }
 
-            for (var change = 1; change <= changes; change++)
-            {
-                while (true)
-                {
-                    var data = await table.ReadAll();
-                    var (mine, etag) = data.TryGet(entry.SiloAddress)!;
-                    Assert.Equal(change, mine.UpdateZone); // nobody else's change replaced ours
-                    mine.UpdateZone = change + 1;
-                    if (await table.UpdateRow(mine, etag, data.Version.Next()))
-                        break;
-                }
-            }
-        }, TestContext.Current.CancellationToken)));
+                        for (var change = 1; change <= changes; change++)
+                        {
+                            while (true)
+                            {
+                                var data = await table.ReadAll();
+                                var (mine, etag) = data.TryGet(entry.SiloAddress)!;
+                                Assert.Equal(change, mine.UpdateZone); // nobody else's change replaced ours
+                                mine.UpdateZone = change + 1;
+                                if (await table.UpdateRow(mine, etag, data.Version.Next()))
+                                    break;
+                            }
+                        }
+                    },
+                    TestContext.Current.CancellationToken
+                )));
 
         var end = await tables[0].ReadAll();
         Assert.Equal(Writers * (1 + changes), end.Version.Version);

@@ -11,7 +11,9 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 
-/// <summary>Our tables and queries under Orleans' own provider, on a real server: what <c>IMembershipTable</c> promises.</summary>
+/// <summary>
+/// Our tables and queries under Orleans' own provider, on a real server: what <c>IMembershipTable</c> promises.
+/// </summary>
 public sealed class PostgresTableTests
 {
     private static readonly DateTime Started = new(2026, 1, 2, 3, 4, 5, DateTimeKind.Utc);
@@ -24,21 +26,23 @@ public sealed class PostgresTableTests
             null!,
             Options.Create(new ClusterOptions { ClusterId = cluster, ServiceId = "graindb" }),
             Options.Create(new AdoNetClusteringSiloOptions { Invariant = "Npgsql", DataSource = source }),
-            NullLogger<AdoNetClusteringTable>.Instance);
+            NullLogger<AdoNetClusteringTable>.Instance
+        );
         await table.InitializeMembershipTableAsync(true, Cancelled);
         return table;
     }
 
-    private static MembershipEntry Entry(int generation, SiloStatus status = SiloStatus.Joining) => new()
-    {
-        SiloAddress = SiloAddress.New(IPAddress.Loopback, 11111, generation),
-        SiloName = $"node{generation}",
-        HostName = "host",
-        Status = status,
-        ProxyPort = 30000,
-        StartTime = Started,
-        IAmAliveTime = Started.AddSeconds(1),
-    };
+    private static MembershipEntry Entry(int generation, SiloStatus status = SiloStatus.Joining) =>
+        new()
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, 11111, generation),
+            SiloName = $"node{generation}",
+            HostName = "host",
+            Status = status,
+            ProxyPort = 30000,
+            StartTime = Started,
+            IAmAliveTime = Started.AddSeconds(1),
+        };
 
     private static async Task<object?> AskAsync(NpgsqlDataSource source, string sql)
     {
@@ -50,7 +54,9 @@ public sealed class PostgresTableTests
     public async Task Nodes_that_start_at_once_make_one_table_and_it_keeps_its_promises()
     {
         await using var server = await PostgresServer.StartAsync();
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => PostgresMembership.PrepareAsync(server.Connection, Cancelled)));
+        await Task.WhenAll(
+            Enumerable.Range(0, 8).Select(_ => PostgresMembership.PrepareAsync(server.Connection, Cancelled))
+        );
         await using var source = PostgresMembership.Connect(server.Connection);
         var table = await OpenAsync(source, "one");
         var other = await OpenAsync(source, "other");
@@ -59,7 +65,11 @@ public sealed class PostgresTableTests
         Assert.Empty(empty.Members);
 
         // One of several writers on one version.
-        var inserted = await Task.WhenAll(Enumerable.Range(1, 8).Select(generation => table.InsertRowAsync(Entry(generation), empty.Version.Next(), Cancelled)));
+        var inserted = await Task.WhenAll(
+            Enumerable
+                .Range(1, 8)
+                .Select(generation => table.InsertRowAsync(Entry(generation), empty.Version.Next(), Cancelled))
+        );
         Assert.Single(inserted, done => done);
         var first = await table.ReadAllAsync(Cancelled);
         var (row, etag) = Assert.Single(first.Members);
@@ -67,7 +77,8 @@ public sealed class PostgresTableTests
         Assert.Equal(Entry(row.SiloAddress.Generation).ToFullString(), row.ToFullString());
         Assert.False(await table.InsertRowAsync(row, first.Version.Next(), Cancelled)); // it is there
         Assert.False(await table.UpdateRowAsync(Entry(99), etag, first.Version.Next(), Cancelled)); // it is not there
-        Assert.Equal(1, (await table.ReadAllAsync(Cancelled)).Version.Version); // a change that fails leaves the version alone
+        // A change that fails leaves the version alone.
+        Assert.Equal(1, (await table.ReadAllAsync(Cancelled)).Version.Version);
 
         row.Status = SiloStatus.Active;
         row.AddSuspector(Entry(50).SiloAddress, Started);
@@ -96,7 +107,10 @@ public sealed class PostgresTableTests
     {
         await using var server = await PostgresServer.StartAsync();
         await using var source = PostgresMembership.Connect(server.Connection);
-        await AskAsync(source, "CREATE TABLE OrleansQuery (QueryKey varchar(64) PRIMARY KEY, QueryText varchar(8000) NOT NULL)");
+        await AskAsync(
+            source,
+            "CREATE TABLE OrleansQuery (QueryKey varchar(64) PRIMARY KEY, QueryText varchar(8000) NOT NULL)"
+        );
         foreach (var key in PostgresQueries.ByKey.Keys)
             await AskAsync(source, $"INSERT INTO OrleansQuery VALUES ('{key}', 'from a script')");
         await PostgresMembership.PrepareAsync(server.Connection, Cancelled);
@@ -104,7 +118,9 @@ public sealed class PostgresTableTests
         Assert.Equal(DBNull.Value, await AskAsync(source, "SELECT to_regclass('graindb_silo')::text"));
 
         await AskAsync(source, "DELETE FROM OrleansQuery WHERE QueryKey = 'CleanupDefunctSiloEntriesKey'");
-        var refused = await Assert.ThrowsAsync<StartRefusedException>(() => PostgresMembership.PrepareAsync(server.Connection, Cancelled));
+        var refused = await Assert.ThrowsAsync<StartRefusedException>(() =>
+            PostgresMembership.PrepareAsync(server.Connection, Cancelled)
+        );
         Assert.Contains("OrleansQuery lacks CleanupDefunctSiloEntriesKey", refused.Message, StringComparison.Ordinal);
     }
 }

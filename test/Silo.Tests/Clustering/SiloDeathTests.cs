@@ -14,7 +14,12 @@ public sealed class SiloDeathTests : IDisposable
     {
         var address = _fixture.NewAddress(port);
         var table = await _fixture.StartTableAsync(address);
-        Assert.True(await table.InsertRow(TableFixture.NewEntry(address, SiloStatus.Active), (await table.ReadAll()).Version.Next()));
+        Assert.True(
+            await table.InsertRow(
+                TableFixture.NewEntry(address, SiloStatus.Active),
+                (await table.ReadAll()).Version.Next()
+            )
+        );
         return (table, address);
     }
 
@@ -85,7 +90,9 @@ public sealed class SiloDeathTests : IDisposable
         var before = await survivor.ReadAll();
         ended.Dispose();
 
-        var seen = await Task.WhenAll(readers.Select(reader => Task.Run(reader.ReadAll, TestContext.Current.CancellationToken)));
+        var seen = await Task.WhenAll(
+            readers.Select(reader => Task.Run(reader.ReadAll, TestContext.Current.CancellationToken))
+        );
 
         Assert.All(seen, data => Assert.Equal(SiloStatus.Dead, data.TryGet(endedAddress)!.Item1.Status));
         Assert.All(seen, data => Assert.Equal(before.Version.Version + 1, data.Version.Version));
@@ -95,7 +102,9 @@ public sealed class SiloDeathTests : IDisposable
     public async Task An_address_that_runs_is_not_taken_twice()
     {
         var (_, address) = await ActiveSiloAsync(1);
-        var refused = await Assert.ThrowsAsync<IOException>(() => _fixture.NewTable(address).InitializeMembershipTable(true));
+        var refused = await Assert.ThrowsAsync<IOException>(() =>
+            _fixture.NewTable(address).InitializeMembershipTable(true)
+        );
         Assert.Contains("is already running", refused.Message, StringComparison.Ordinal);
     }
 }

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Clustering;
 
-/// <summary>A process that is gone is noticed by the next look, long before a probe fails or the table is read again.</summary>
+/// <summary>
+/// A process that is gone is noticed by the next look, long before a probe fails or the table is read again.
+/// </summary>
 public sealed class SiloDeathWatchTests : IDisposable
 {
     private readonly TableFixture _fixture = new();
@@ -20,7 +22,13 @@ public sealed class SiloDeathWatchTests : IDisposable
         var liveness = new SiloLiveness(_fixture.Directory);
         var alive = liveness.Hold(other);
         var (time, lifecycle, membership) = (new FakeTimeProvider(), new Lifecycle(), new Membership(own, other));
-        using var watch = new SiloDeathWatch(liveness, new Self(own), membership, time, NullLogger<SiloDeathWatch>.Instance);
+        using var watch = new SiloDeathWatch(
+            liveness,
+            new Self(own),
+            membership,
+            time,
+            NullLogger<SiloDeathWatch>.Instance
+        );
         watch.Participate(lifecycle);
         await lifecycle.Observer!.OnStart(TestContext.Current.CancellationToken);
         for (var look = 0; look < 10; look++)
@@ -83,13 +91,22 @@ public sealed class SiloDeathWatchTests : IDisposable
             get
             {
                 Interlocked.Increment(ref _looks);
-                return new(silos.ToImmutableDictionary(silo => silo, silo => new ClusterMember(silo, SiloStatus.Active, $"node{silo.Generation}")), new MembershipVersion(1));
+                return new(
+                    silos.ToImmutableDictionary(
+                        silo => silo,
+                        silo => new ClusterMember(silo, SiloStatus.Active, $"node{silo.Generation}")
+                    ),
+                    new MembershipVersion(1)
+                );
             }
         }
 
         public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => throw new NotSupportedException();
 
-        public ValueTask Refresh(MembershipVersion minimumVersion = default, CancellationToken cancellationToken = default)
+        public ValueTask Refresh(
+            MembershipVersion minimumVersion = default,
+            CancellationToken cancellationToken = default
+        )
         {
             Refreshed.TrySetResult();
             return default;

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GrainDb.Silo.Tests.Clustering;
 
-/// <summary>A membership directory, tables on it, and silos that count as running because the fixture holds their locks.</summary>
+/// <summary>
+/// A membership directory, tables on it, and silos that count as running because the fixture holds their locks.
+/// </summary>
 internal sealed class TableFixture : IDisposable
 {
     public const string ClusterId = "test";
@@ -17,11 +19,18 @@ internal sealed class TableFixture : IDisposable
 
     public string TablePath => Path.Combine(Directory, "membership.json");
 
-    public SiloAddress NewAddress(int port = 11111) => SiloAddress.New(new IPEndPoint(IPAddress.Loopback, port), ++_generation);
+    public SiloAddress NewAddress(int port = 11111) =>
+        SiloAddress.New(new IPEndPoint(IPAddress.Loopback, port), ++_generation);
 
     public FileMembershipTable NewTable(SiloAddress? self = null, string clusterId = ClusterId)
     {
-        var table = new FileMembershipTable(Directory, clusterId, self ?? NewAddress(), TimeProvider.System, NullLogger<FileMembershipTable>.Instance);
+        var table = new FileMembershipTable(
+            Directory,
+            clusterId,
+            self ?? NewAddress(),
+            TimeProvider.System,
+            NullLogger<FileMembershipTable>.Instance
+        );
         _held.Add(table);
         return table;
     }
@@ -41,20 +50,21 @@ internal sealed class TableFixture : IDisposable
         return entry;
     }
 
-    public static MembershipEntry NewEntry(SiloAddress address, SiloStatus status) => new()
-    {
-        SiloAddress = address,
-        Status = status,
-        SiloName = $"node{address.Generation}",
-        HostName = "host",
-        RoleName = "role",
-        ProxyPort = 30000,
-        UpdateZone = 1,
-        FaultZone = 2,
-        StartTime = new DateTime(2026, 1, 2, 3, 4, 5, DateTimeKind.Utc),
-        IAmAliveTime = new DateTime(2026, 1, 2, 3, 4, 6, DateTimeKind.Utc),
-        SuspectTimes = [Tuple.Create(address, new DateTime(2026, 1, 2, 3, 4, 7, DateTimeKind.Utc))],
-    };
+    public static MembershipEntry NewEntry(SiloAddress address, SiloStatus status) =>
+        new()
+        {
+            SiloAddress = address,
+            Status = status,
+            SiloName = $"node{address.Generation}",
+            HostName = "host",
+            RoleName = "role",
+            ProxyPort = 30000,
+            UpdateZone = 1,
+            FaultZone = 2,
+            StartTime = new DateTime(2026, 1, 2, 3, 4, 5, DateTimeKind.Utc),
+            IAmAliveTime = new DateTime(2026, 1, 2, 3, 4, 6, DateTimeKind.Utc),
+            SuspectTimes = [Tuple.Create(address, new DateTime(2026, 1, 2, 3, 4, 7, DateTimeKind.Utc))],
+        };
 
     public void Dispose()
     {

@@ -18,7 +18,16 @@ public sealed class EarlierDataDirectoryTests : IDisposable
     private string Earlier => _checkout[Path.Combine("src", "Silo", "data")];
 
     private string Resolve(string data) =>
-        EarlierDataDirectory.Resolve(ServerOptionsReader.Read(new ConfigurationBuilder().Build(), new Dictionary<string, string> { ["Data"] = data }), _checkout.Path, _errors).DataDirectory;
+        EarlierDataDirectory
+            .Resolve(
+                ServerOptionsReader.Read(
+                    new ConfigurationBuilder().Build(),
+                    new Dictionary<string, string> { ["Data"] = data }
+                ),
+                _checkout.Path,
+                _errors
+            )
+            .DataDirectory;
 
     private void CreateEarlierDatabase()
     {

@@ -31,15 +31,27 @@ public sealed class RegionSettingsTests : IDisposable
     [InlineData("--witness --node a", true)]
     [InlineData("--node a --witness", true)]
     [InlineData("--node a", false)]
-    public void Witness_needs_no_value(string arguments, bool isWitness) => Assert.Equal(isWitness, NodePlan.For(Read(arguments), size: null).Single().Node.IsWitness);
+    public void Witness_needs_no_value(string arguments, bool isWitness) =>
+        Assert.Equal(isWitness, NodePlan.For(Read(arguments), size: null).Single().Node.IsWitness);
 
     [Fact]
     public void With_regions_keys_are_accepted_for_a_day_unless_the_operator_says_otherwise()
     {
         var options = Read("--node a");
-        var set = ServerOptionsReader.Read(new ConfigurationBuilder().Build(), new Dictionary<string, string> { ["StaleKeySeconds"] = "300" });
+        var set = ServerOptionsReader.Read(
+            new ConfigurationBuilder().Build(),
+            new Dictionary<string, string> { ["StaleKeySeconds"] = "300" }
+        );
 
-        Assert.Equal([300, 86_400, 300], new[] { options.MaxKeyAge(hasRegions: false), options.MaxKeyAge(hasRegions: true), set.MaxKeyAge(hasRegions: true) }.Select(age => age.TotalSeconds));
+        Assert.Equal(
+            [300, 86_400, 300],
+            new[]
+            {
+                options.MaxKeyAge(hasRegions: false),
+                options.MaxKeyAge(hasRegions: true),
+                set.MaxKeyAge(hasRegions: true),
+            }.Select(age => age.TotalSeconds)
+        );
     }
 
     [Fact]
@@ -50,8 +62,14 @@ public sealed class RegionSettingsTests : IDisposable
 
         var plans = NodePlan.For(options, EmbeddedRegions.Prepare(options)!, EmbeddedRegions.Addresses(options));
 
-        Assert.Equal(["ap-1-1", "ap-1-2", "ap-1-3", "us1", "us2", "us3", "eu1", "eu2", "eu3"], plans.Select(plan => plan.Node.Name));
-        Assert.Equal(["ap-1 9000", "us 9001", "eu 9002"], plans.Select(plan => $"{plan.Node.Region} {plan.Node.HttpEndpoint![^4..]}").Distinct(StringComparer.Ordinal));
+        Assert.Equal(
+            ["ap-1-1", "ap-1-2", "ap-1-3", "us1", "us2", "us3", "eu1", "eu2", "eu3"],
+            plans.Select(plan => plan.Node.Name)
+        );
+        Assert.Equal(
+            ["ap-1 9000", "us 9001", "eu 9002"],
+            plans.Select(plan => $"{plan.Node.Region} {plan.Node.HttpEndpoint![^4..]}").Distinct(StringComparer.Ordinal)
+        );
         Assert.Equal(3, plans.DistinctBy(plan => plan.Membership).Count());
         Assert.All(plans, plan => Assert.Equal("eu1", Assert.Single(plan.Node.BootstrapNodes)));
         Assert.Equal(3, Prepare("--regions eu,us,ap-1")!.Nodes);
@@ -79,12 +97,21 @@ public sealed class RegionSettingsTests : IDisposable
     }
 
     [Fact]
-    public void All_regions_need_a_port() => Refused("the last port is 65535", () => EmbeddedRegions.Addresses((EmbeddedOptions)Read("--regions eu,us --http http://localhost:65535")));
+    public void All_regions_need_a_port() =>
+        Refused("the last port is 65535", () =>
+            EmbeddedRegions.Addresses((EmbeddedOptions)Read("--regions eu,us --http http://localhost:65535"))
+        );
 
-    private static void Refused(string reason, Action action) => Assert.Contains(reason, Assert.Throws<StartRefusedException>(action).Message, StringComparison.Ordinal);
+    private static void Refused(string reason, Action action) =>
+        Assert.Contains(reason, Assert.Throws<StartRefusedException>(action).Message, StringComparison.Ordinal);
 
     private EmbeddedRegions? Prepare(string arguments) => EmbeddedRegions.Prepare((EmbeddedOptions)Read(arguments));
 
-    private ServerOptions Read(string arguments) => ServerOptionsReader.Read(
-        new ConfigurationBuilder().Build(), Assert.IsType<Invocation.Serve>(CommandLineParser.Parse(["--data", _directory.Path, .. arguments.Split(' ')])).Settings);
+    private ServerOptions Read(string arguments) =>
+        ServerOptionsReader.Read(
+            new ConfigurationBuilder().Build(),
+            Assert
+                .IsType<Invocation.Serve>(CommandLineParser.Parse(["--data", _directory.Path, .. arguments.Split(' ')]))
+                .Settings
+        );
 }

@@ -5,15 +5,28 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Configuration;
 
-/// <summary>Which services sagas may call over HTTP: nothing unless an operator says so twice, as a service and as a target.</summary>
+/// <summary>
+/// Which services sagas may call over HTTP: nothing unless an operator says so twice, as a service and as a target.
+/// </summary>
 public sealed class SagaServicesTests
 {
     private static readonly (string Key, string? Value)[] Warehouse =
-        [("SagaTargets:0", "https://warehouse.example"), ("SagaServices:warehouse:Url", "https://Warehouse.example/calls"),
-            ("SagaServices:warehouse:Actions:pick", "return"), ("SagaServices:warehouse:Actions:count", "")];
+    [
+        ("SagaTargets:0", "https://warehouse.example"),
+        ("SagaServices:warehouse:Url", "https://Warehouse.example/calls"),
+        ("SagaServices:warehouse:Actions:pick", "return"),
+        ("SagaServices:warehouse:Actions:count", ""),
+    ];
 
-    private static ServerOptions Read(params (string Key, string? Value)[] configuration) => ServerOptionsReader.Read(
-        new ConfigurationBuilder().AddInMemoryCollection(configuration.Select(pair => KeyValuePair.Create($"GrainDb:{pair.Key}", pair.Value))).Build(), new Dictionary<string, string>());
+    private static ServerOptions Read(params (string Key, string? Value)[] configuration) =>
+        ServerOptionsReader.Read(
+            new ConfigurationBuilder()
+                .AddInMemoryCollection(
+                    configuration.Select(pair => KeyValuePair.Create($"GrainDb:{pair.Key}", pair.Value))
+                )
+                .Build(),
+            new Dictionary<string, string>()
+        );
 
     [Fact]
     public void By_default_there_are_none()
@@ -38,12 +51,25 @@ public sealed class SagaServicesTests
     [InlineData("false", false)]
     [InlineData("true", true)]
     public void Its_idempotency_keys_are_bare_unless_the_operator_says_otherwise(string? setting, bool isQuoted) =>
-        Assert.Equal(isQuoted, Assert.Single(Read([.. Warehouse, ("SagaServices:warehouse:QuotedKeys", setting)]).SagaHttp.Services).QuotedKeys);
+        Assert.Equal(
+            isQuoted,
+            Assert
+                .Single(Read([.. Warehouse, ("SagaServices:warehouse:QuotedKeys", setting)]).SagaHttp.Services)
+                .QuotedKeys
+        );
 
     [Theory]
     [InlineData("SagaServices:warehouse:QuotedKeys", "yes", "'yes' must be true or false")]
-    [InlineData("SagaTargets:0", "https://elsewhere.example", "https://warehouse.example:443 is not among GrainDb:SagaTargets")]
-    [InlineData("SagaTargets:0", "http://warehouse.example:443", "https://warehouse.example:443 is not among GrainDb:SagaTargets")]
+    [InlineData(
+        "SagaTargets:0",
+        "https://elsewhere.example",
+        "https://warehouse.example:443 is not among GrainDb:SagaTargets"
+    )]
+    [InlineData(
+        "SagaTargets:0",
+        "http://warehouse.example:443",
+        "https://warehouse.example:443 is not among GrainDb:SagaTargets"
+    )]
     [InlineData("SagaTargets:0", "https://warehouse.example/path", "must be http://HOST:PORT or https://HOST:PORT")]
     [InlineData("SagaServices:warehouse:Url", "ftp://warehouse.example", "the URL must be http:// or https://")]
     [InlineData("SagaServices:warehouse:Url", "/calls", "the URL must be http:// or https://")]
@@ -53,7 +79,9 @@ public sealed class SagaServicesTests
     [InlineData("SagaServices:empty:Url", "https://warehouse.example", "a service has 1 to 100 actions")]
     public void What_is_wrong_is_refused_in_one_line(string key, string value, string why)
     {
-        var refused = Assert.Throws<StartRefusedException>(() => Read([.. Warehouse.Where(pair => pair.Key != key), (key, value)]));
+        var refused = Assert.Throws<StartRefusedException>(() =>
+            Read([.. Warehouse.Where(pair => pair.Key != key), (key, value)])
+        );
         Assert.Contains(why, refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", refused.Message, StringComparison.Ordinal);
     }

@@ -21,7 +21,9 @@ public sealed class CompiledRoutesTests
         application.UseRouting();
         var compilations = 0;
         var compiled = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        application.MapGet("/accepted", () => TypedResults.Accepted("")).Add(_ => compiled.TrySetResult(++compilations));
+        application
+            .MapGet("/accepted", () => TypedResults.Accepted(""))
+            .Add(_ => compiled.TrySetResult(++compilations));
 
         routes.Prepare(application, requiresKeys: false);
         Assert.Equal(1, await compiled.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));

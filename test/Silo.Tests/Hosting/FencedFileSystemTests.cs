@@ -19,16 +19,27 @@ public sealed class FencedFileSystemTests
 
         Action[] changes =
         [
-            () => file.Write(0, "new"u8), () => file.SetLength(0), () => file.Preallocate(4096), file.Sync, file.SyncData,
-            () => files.Open(directory["log"]), () => files.Create(directory["other"]), () => files.Delete(directory["log"]),
-            () => files.Rename(directory["log"], directory["other"]), () => files.CreateDirectory(directory["other"]), () => files.DeleteDirectory(directory["empty"]),
+            () => file.Write(0, "new"u8),
+            () => file.SetLength(0),
+            () => file.Preallocate(4096),
+            file.Sync,
+            file.SyncData,
+            () => files.Open(directory["log"]),
+            () => files.Create(directory["other"]),
+            () => files.Delete(directory["log"]),
+            () => files.Rename(directory["log"], directory["other"]),
+            () => files.CreateDirectory(directory["other"]),
+            () => files.DeleteDirectory(directory["empty"]),
             () => files.TryLockDirectory(directory.Path),
         ];
         Assert.All(changes, change => Assert.Throws<WalIOException>(change));
         var content = new byte[file.Length];
         file.Read(0, content);
         Assert.Equal("old"u8, content);
-        Assert.Equal(["empty", "log"], Directory.EnumerateFileSystemEntries(directory.Path).Select(Path.GetFileName).Order());
+        Assert.Equal(
+            ["empty", "log"],
+            Directory.EnumerateFileSystemEntries(directory.Path).Select(Path.GetFileName).Order()
+        );
     }
 
     [Fact]

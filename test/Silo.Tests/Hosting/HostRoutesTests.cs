@@ -14,7 +14,10 @@ public sealed class HostRoutesTests
     [Theory]
     [InlineData(false, "serve stop")]
     [InlineData(true, "")]
-    public async Task A_host_that_is_given_up_during_its_start_leaves_the_server_of_the_process_alone(bool isGivenUp, string expected)
+    public async Task A_host_that_is_given_up_during_its_start_leaves_the_server_of_the_process_alone(
+        bool isGivenUp,
+        string expected
+    )
     {
         var calls = new List<string>();
         using var routes = new HostRoutes(_ => Note("serve"), _ => Note("stop"));
@@ -56,7 +59,9 @@ public sealed class HostRoutesTests
             Assert.False(start.IsCompleted);
             await givenUp.CancelAsync();
 
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+                start.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+            );
             Assert.False(serves);
         }
         finally
@@ -76,7 +81,9 @@ public sealed class HostRoutesTests
         application.MapGet("/forgotten", () => "open");
         routes.Prepare(application, requiresKeys: true);
 
-        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => application.StartAsync(TestContext.Current.CancellationToken));
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            application.StartAsync(TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains("GET /forgotten", refusal.Message, StringComparison.Ordinal);
         Assert.False(serves);
@@ -85,7 +92,11 @@ public sealed class HostRoutesTests
     [Theory]
     [InlineData("GET", 503, "notApplied")]
     [InlineData("PUT", 504, "unknown")]
-    public async Task A_request_that_still_runs_at_a_host_that_is_given_up_is_answered(string method, int status, string outcome)
+    public async Task A_request_that_still_runs_at_a_host_that_is_given_up_is_answered(
+        string method,
+        int status,
+        string outcome
+    )
     {
         using var routes = new HostRoutes(_ => Task.CompletedTask, _ => Task.CompletedTask);
         var builder = WebApplication.CreateEmptyBuilder(new());
@@ -97,11 +108,20 @@ public sealed class HostRoutesTests
         routes.Prepare(application, requiresKeys: false);
         await application.StartAsync(TestContext.Current.CancellationToken);
         using var body = new MemoryStream();
-        Assert.True(routes.TryHandle(new DefaultHttpContext { Request = { Method = method }, Response = { Body = body } }, out var handled));
+        Assert.True(
+            routes.TryHandle(
+                new DefaultHttpContext { Request = { Method = method }, Response = { Body = body } },
+                out var handled
+            )
+        );
 
-        await Task.WhenAll(routes.CloseAsync(), handled).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+        await Task.WhenAll(routes.CloseAsync(), handled)
+            .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
 
         var problem = JsonSerializer.Deserialize<JsonElement>(body.ToArray());
-        Assert.Equal((status, outcome), (problem.GetProperty("status").GetInt32(), problem.GetProperty("outcome").GetString()));
+        Assert.Equal(
+            (status, outcome),
+            (problem.GetProperty("status").GetInt32(), problem.GetProperty("outcome").GetString())
+        );
     }
 }

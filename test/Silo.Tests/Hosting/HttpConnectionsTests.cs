@@ -9,7 +9,9 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Hosting;
 
-/// <summary>Clients connect anew for every request, as they must while a node drains, and as fast as they can.</summary>
+/// <summary>
+/// Clients connect anew for every request, as they must while a node drains, and as fast as they can.
+/// </summary>
 public sealed class HttpConnectionsTests
 {
     private const int Clients = 32;
@@ -28,14 +30,22 @@ public sealed class HttpConnectionsTests
         });
         var endPoint = EndPointOf(server);
         var answered = 0;
-        var clients = Enumerable.Range(0, Clients).Select(_ => Task.Run(async () =>
-        {
-            while (await AskAsync(endPoint, cancellationToken) is { } answer)
-            {
-                Assert.Contains("answered", answer, StringComparison.Ordinal);
-                Interlocked.Increment(ref answered);
-            }
-        }, cancellationToken)).ToList();
+        var clients = Enumerable
+            .Range(0, Clients)
+            .Select(_ =>
+                Task.Run(
+                    async () =>
+                    {
+                        while (await AskAsync(endPoint, cancellationToken) is { } answer)
+                        {
+                            Assert.Contains("answered", answer, StringComparison.Ordinal);
+                            Interlocked.Increment(ref answered);
+                        }
+                    },
+                    cancellationToken
+                )
+            )
+            .ToList();
         while (Volatile.Read(ref answered) < 10 * Clients && !clients.Exists(client => client.IsCompleted))
             await Task.Yield();
 
@@ -77,11 +87,14 @@ public sealed class HttpConnectionsTests
     private static async Task<WebApplication> StartAsync(HttpConnections connections, Func<HttpResponse, Task> answer)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().UseSockets(connections.Configure).ConfigureKestrel(kestrel =>
-        {
-            kestrel.ConfigureEndpointDefaults(connections.Configure);
-            kestrel.Listen(IPAddress.Loopback, 0);
-        });
+        builder
+            .WebHost.UseKestrelCore()
+            .UseSockets(connections.Configure)
+            .ConfigureKestrel(kestrel =>
+            {
+                kestrel.ConfigureEndpointDefaults(connections.Configure);
+                kestrel.Listen(IPAddress.Loopback, 0);
+            });
         var application = builder.Build();
         application.Run(context =>
         {
@@ -92,9 +105,13 @@ public sealed class HttpConnectionsTests
         return application;
     }
 
-    private static IPEndPoint EndPointOf(WebApplication server) => new(IPAddress.Loopback, new Uri(server.Urls.Single()).Port);
+    private static IPEndPoint EndPointOf(WebApplication server) =>
+        new(IPAddress.Loopback, new Uri(server.Urls.Single()).Port);
 
-    /// <summary>The whole answer; null when the connection was refused. A connection that breaks without an answer throws, or gives an empty one.</summary>
+    /// <summary>
+    /// The whole answer; null when the connection was refused. A connection that breaks without an answer throws, or
+    /// gives an empty one.
+    /// </summary>
     private static async Task<string?> AskAsync(EndPoint endPoint, CancellationToken cancellationToken)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
@@ -113,7 +130,10 @@ public sealed class HttpConnectionsTests
         return await reader.ReadToEndAsync(cancellationToken);
     }
 
-    /// <summary>Timers run, but no time limit ends. So a drain ends because the connections are done or idle, never because the machine stood still.</summary>
+    /// <summary>
+    /// Timers run, but no time limit ends. So a drain ends because the connections are done or idle, never because the
+    /// machine stood still.
+    /// </summary>
     private sealed class PatientTime : TimeProvider
     {
         public override long GetTimestamp() => 0;

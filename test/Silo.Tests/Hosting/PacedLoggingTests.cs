@@ -26,7 +26,10 @@ public sealed class PacedLoggingTests
 
         // Nothing comes any more: what came last must be known all the same.
         time.Advance(PacedLogging.Pause);
-        Assert.Equal($"range {Rounds} is broken ({Rounds - PacedLogging.Burst - 1} more like it were left out)", written.Entries[^1]);
+        Assert.Equal(
+            $"range {Rounds} is broken ({Rounds - PacedLogging.Burst - 1} more like it were left out)",
+            written.Entries[^1]
+        );
         Assert.Equal(PacedLogging.Burst + 2, written.Entries.Count);
 
         Log(logger, Flood, "again");
@@ -50,7 +53,8 @@ public sealed class PacedLoggingTests
         Assert.Equal("why it ends", written.Entries[^1]);
     }
 
-    private static void Log(ILogger logger, EventId id, string text) => logger.Log(LogLevel.Error, id, text, null, static (line, _) => line);
+    private static void Log(ILogger logger, EventId id, string text) =>
+        logger.Log(LogLevel.Error, id, text, null, static (line, _) => line);
 
     private sealed class Written : ILoggerProvider, ILogger
     {
@@ -63,11 +67,14 @@ public sealed class PacedLoggingTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Entries.Add(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Entries.Add(formatter(state, exception));
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

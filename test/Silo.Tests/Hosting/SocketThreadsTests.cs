@@ -12,9 +12,23 @@ public sealed class SocketThreadsTests
     [InlineData("1", null, 8, null, "4")]
     [InlineData("1", "3", 8, null, null)]
     [InlineData("0", null, 8, null, null)]
-    public void The_environment_has_the_last_word(string? onOff, string? count, int processors, string? setOnOff, string? setCount)
+    public void The_environment_has_the_last_word(
+        string? onOff,
+        string? count,
+        int processors,
+        string? setOnOff,
+        string? setCount
+    )
     {
-        var set = SocketThreads.Missing(name => name == SocketThreads.Switch ? onOff : name == SocketThreads.Count ? count : null, processors).ToDictionary();
+        var set = SocketThreads
+            .Missing(
+                name =>
+                    name == SocketThreads.Switch ? onOff
+                    : name == SocketThreads.Count ? count
+                    : null,
+                processors
+            )
+            .ToDictionary();
 
         Assert.Equal(setOnOff, set.GetValueOrDefault(SocketThreads.Switch));
         Assert.Equal(setCount, set.GetValueOrDefault(SocketThreads.Count));

@@ -10,11 +10,14 @@ public sealed class StartFailureTests
     [Fact]
     public void A_node_that_others_do_not_answer_says_so_without_a_stack_trace()
     {
-        var failure = new AggregateException(new OrleansClusterConnectivityCheckFailedException("no answer from\n127.0.0.1:1"));
+        var failure = new AggregateException(
+            new OrleansClusterConnectivityCheckFailedException("no answer from\n127.0.0.1:1")
+        );
 
         Assert.Equal("no answer from 127.0.0.1:1", StartFailure.Explain(failure));
     }
 
     [Fact]
-    public void A_bug_keeps_its_stack_trace() => Assert.Null(StartFailure.Explain(new InvalidOperationException("a bug")));
+    public void A_bug_keeps_its_stack_trace() =>
+        Assert.Null(StartFailure.Explain(new InvalidOperationException("a bug")));
 }

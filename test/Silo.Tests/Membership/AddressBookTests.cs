@@ -32,7 +32,12 @@ public sealed class AddressBookTests
     [Fact]
     public void A_full_book_keeps_its_own_node()
     {
-        var book = new AddressBook(new("a", "a:1", 0), Enumerable.Range(1, AddressBook.MaxEntries + 10).Select(number => new NodeAddress($"n{number}", "n:1", number)));
+        var book = new AddressBook(
+            new("a", "a:1", 0),
+            Enumerable
+                .Range(1, AddressBook.MaxEntries + 10)
+                .Select(number => new NodeAddress($"n{number}", "n:1", number))
+        );
 
         Assert.Equal(AddressBook.MaxEntries, book.Entries.Length);
         Assert.Equal("a:1", book.Find("a"));

@@ -5,7 +5,10 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 
-/// <summary>The group keeps its value while nodes stop, move and lose their files. The token of <c>init</c> stands for the value.</summary>
+/// <summary>
+/// The group keeps its value while nodes stop, move and lose their files. The token of <c>init</c> stands for the
+/// value.
+/// </summary>
 public sealed class GroupTests
 {
     [Fact]
@@ -35,7 +38,13 @@ public sealed class GroupTests
         b = await members.StartAsync("b", a, tokenFile: "");
         c = await members.StartAsync("c", a, tokenFile: "");
         await Task.WhenAll(b.JoinAsync(), c.JoinAsync());
-        await Members.UntilAsync(() => new[] { b, c }.All(member => member.Directory.Addresses!.Select(entry => entry.Address).SequenceEqual([a.Self.Address, b.Self.Address, c.Self.Address])));
+        await Members.UntilAsync(() =>
+            new[] { b, c }.All(member =>
+                member
+                    .Directory.Addresses!.Select(entry => entry.Address)
+                    .SequenceEqual([a.Self.Address, b.Self.Address, c.Self.Address])
+            )
+        );
 
         await members.StopAsync(a);
         await HasValueAsync(b);
@@ -77,7 +86,9 @@ public sealed class GroupTests
         var a = await members.JoinAsync("a");
         await Members.UntilAsync(() => a.Link.IsLeaderKnown);
 
-        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("a", a, data: members["second"]));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() =>
+            members.StartAsync("a", a, data: members["second"])
+        );
         Assert.StartsWith($"node a at {a.Self.Address} is already running", refusal.Message, StringComparison.Ordinal);
 
         Directory.CreateDirectory(members["copy/a/cluster"]);
@@ -88,5 +99,8 @@ public sealed class GroupTests
     }
 
     private static async Task HasValueAsync(GroupMember member) =>
-        Assert.Equal("first", Assert.Single(await Members.AskAsync(member, Calls.Tokens, new TokenChange(null, null))).Name);
+        Assert.Equal(
+            "first",
+            Assert.Single(await Members.AskAsync(member, Calls.Tokens, new TokenChange(null, null))).Name
+        );
 }

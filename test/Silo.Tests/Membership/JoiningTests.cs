@@ -33,19 +33,26 @@ public sealed class JoiningTests
         await RefusedAsync("has expired, was revoked, or is wrong", good[..^1] + (good[^1] == '0' ? '1' : '0'));
         await RefusedAsync("the token is of another cluster", await File.ReadAllTextAsync(others.TokenFile, Token));
         await RefusedAsync("holds no join token", "gdb_an_api_key");
-        Assert.Contains("belongs to no cluster", (await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("c", a, tokenFile: ""))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "belongs to no cluster",
+            (await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("c", a, tokenFile: ""))).Message,
+            StringComparison.Ordinal
+        );
         var anonymous = new CertificateOrder(a.Self with { Node = "x" }, [], [], Token: null);
         using var stranger = ClusterClient.Of(a.Trust, own: null);
         Assert.Equal(VerdictKind.Refused, (await UntilAnsweredAsync(stranger, a, Calls.Join, anonymous)).Verdict.Kind);
         Assert.Equal(["first", "second"], (await tokens.ListAsync(Token)).Select(token => token.Name));
 
-        await File.WriteAllTextAsync(members["token"], $"{second.Token}\r\n", Encoding.Unicode, Token); // as PowerShell 5 saves it
+        // As PowerShell 5 saves it.
+        await File.WriteAllTextAsync(members["token"], $"{second.Token}\r\n", Encoding.Unicode, Token);
         Assert.Equal("b", (await members.JoinAsync("b", a, members["token"])).Certificate.Node);
 
         async Task RefusedAsync(string reason, string token)
         {
             await File.WriteAllTextAsync(members["token"], token, Token);
-            var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", a, members["token"]));
+            var refusal = await Assert.ThrowsAsync<StartRefusedException>(() =>
+                members.StartAsync("b", a, members["token"])
+            );
             Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
             Assert.DoesNotContain(token.Trim()[^12..], refusal.Message, StringComparison.Ordinal);
         }
@@ -57,14 +64,23 @@ public sealed class JoiningTests
         await using var members = new Members(new ShiftedTime(days: -2));
         var a = await members.JoinAsync("a");
 
-        Assert.Contains("has expired", (await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", a))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "has expired",
+            (await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", a))).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Without_a_valid_certificate_of_this_cluster_nobody_reads_the_table()
     {
         await using var members = new Members(new ShiftedTime(days: -800));
-        var authority = JsonSerializer.Deserialize(await File.ReadAllTextAsync(Path.Combine(members.Data, "founding"), Token), FileJson.Default.FoundingFile)!.Record.Authority;
+        var authority = JsonSerializer
+            .Deserialize(
+                await File.ReadAllTextAsync(Path.Combine(members.Data, "founding"), Token),
+                FileJson.Default.FoundingFile
+            )!
+            .Record.Authority;
         var a = await members.JoinAsync("a");
         var (now, read) = (TimeProvider.System.GetUtcNow(), new TableRead("", WantsTurn: false));
         using var valid = ClientOf(authority, now.AddDays(40)); // signed by a leader whose clock is ahead
@@ -81,7 +97,10 @@ public sealed class JoiningTests
         ClusterClient ClientOf(Authority issuer, DateTimeOffset issued)
         {
             using var key = Authority.NewKey();
-            var certificate = NodeCertificate.Of(issuer.Issue("x", key.ExportSubjectPublicKeyInfo(), ["localhost"], issued), key);
+            var certificate = NodeCertificate.Of(
+                issuer.Issue("x", key.ExportSubjectPublicKeyInfo(), ["localhost"], issued),
+                key
+            );
             return ClusterClient.Of(a.Trust, () => certificate);
         }
     }
@@ -104,9 +123,14 @@ public sealed class JoiningTests
         Assert.Equal(b.Certificate.Pem, b.Directory.Certificate!.Pem);
         await members.StopAsync(b);
 
-        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", tokenFile: "", time: new ShiftedTime(days: 400)));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() =>
+            members.StartAsync("b", tokenFile: "", time: new ShiftedTime(days: 400))
+        );
         Assert.Contains("the certificate of node b ended", refusal.Message, StringComparison.Ordinal);
-        Assert.NotEqual(b.Certificate.Pem, (await members.StartAsync("b", time: new ShiftedTime(days: 400))).Certificate.Pem);
+        Assert.NotEqual(
+            b.Certificate.Pem,
+            (await members.StartAsync("b", time: new ShiftedTime(days: 400))).Certificate.Pem
+        );
     }
 
     [Fact]
@@ -120,7 +144,12 @@ public sealed class JoiningTests
 
         Founding.Init(data, TextWriter.Null, TimeProvider.System);
 
-        Assert.Equal(["a", "a"], (await Task.WhenAll(first, second).WaitAsync(Hanging.Limit, Token)).Select(member => member.Directory.Origin!.Founder));
+        Assert.Equal(
+            ["a", "a"],
+            (await Task.WhenAll(first, second).WaitAsync(Hanging.Limit, Token)).Select(member =>
+                member.Directory.Origin!.Founder
+            )
+        );
     }
 
     [Fact]
@@ -131,7 +160,9 @@ public sealed class JoiningTests
         await File.WriteAllTextAsync(members["old/b/node.json"], "{}", Token);
         Founding.Migrate(members["old"], "b", TextWriter.Null, TimeProvider.System);
 
-        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => members.StartAsync("b", data: members["old"], join: $"localhost:{TestPorts.Take()}"));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() =>
+            members.StartAsync("b", data: members["old"], join: $"localhost:{TestPorts.Take()}")
+        );
         Assert.Contains("its token is of another one", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -142,7 +173,9 @@ public sealed class JoiningTests
         await using var again = new Members();
         var (b, port) = (await members.JoinAsync("b"), TestPorts.Take());
 
-        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => again.StartAsync("a", port: port, join: $"127.0.0.1:{port},{b.Self.Address}"));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() =>
+            again.StartAsync("a", port: port, join: $"127.0.0.1:{port},{b.Self.Address}")
+        );
         Assert.Contains($"a cluster already runs at {b.Self.Address}", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -152,29 +185,44 @@ public sealed class JoiningTests
         await using var members = new Members();
         var token = await File.ReadAllTextAsync(members.TokenFile, Token);
         Assert.Throws<StartRefusedException>(() => Founding.Init(members.Data, TextWriter.Null, TimeProvider.System));
-        var embedded = ServerOptionsReader.Read(new ConfigurationBuilder().Build(), new Dictionary<string, string> { ["Data"] = members.Data });
+        var embedded = ServerOptionsReader.Read(
+            new ConfigurationBuilder().Build(),
+            new Dictionary<string, string> { ["Data"] = members.Data }
+        );
         Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
         await members.StopAsync(await members.StartAsync("a"));
         Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
         Assert.Throws<StartRefusedException>(() => Founding.Init(members.Data, TextWriter.Null, TimeProvider.System));
-        Assert.Throws<StartRefusedException>(() => Founding.Migrate(members.Data, "b", TextWriter.Null, TimeProvider.System));
+        Assert.Throws<StartRefusedException>(() =>
+            Founding.Migrate(members.Data, "b", TextWriter.Null, TimeProvider.System)
+        );
 
         Assert.Equal(token, await File.ReadAllTextAsync(members.TokenFile, Token));
         if (!OperatingSystem.IsWindows())
         {
             foreach (var secret in (string[])["join.token", "admin.key", "a/cluster"])
-                Assert.Equal(UnixFileMode.None, File.GetUnixFileMode(Path.Combine(members.Data, secret)) & (UnixFileMode.GroupRead | UnixFileMode.OtherRead | UnixFileMode.OtherExecute));
+                Assert.Equal(
+                    UnixFileMode.None,
+                    File.GetUnixFileMode(Path.Combine(members.Data, secret))
+                        & (UnixFileMode.GroupRead | UnixFileMode.OtherRead | UnixFileMode.OtherExecute)
+                );
         }
     }
 
-    private static async Task<T> UntilAnsweredAsync<TRequest, T>(ClusterClient client, GroupMember member, Call<TRequest, T> call, TRequest request)
+    private static async Task<T> UntilAnsweredAsync<TRequest, T>(
+        ClusterClient client,
+        GroupMember member,
+        Call<TRequest, T> call,
+        TRequest request
+    )
         where T : class
     {
         using var limit = new CancellationTokenSource(Hanging.Limit);
         while (true)
         {
             limit.Token.ThrowIfCancellationRequested();
-            if ((await client.TryAsync(member.Self.Address, call, request, Token)).Answer is { } answer) // a call has only seconds
+            // A call has only seconds.
+            if ((await client.TryAsync(member.Self.Address, call, request, Token)).Answer is { } answer)
                 return answer;
         }
     }

@@ -40,10 +40,18 @@ internal sealed class Members : IAsyncDisposable
     }
 
     public static async Task<T> AskAsync<TRequest, T>(GroupMember member, Call<TRequest, T> call, TRequest request)
-        where T : class => await member.Link.AskAsync(call, request, Hanging.Limit, Token) ?? throw new TimeoutException(call.Path);
+        where T : class =>
+        await member.Link.AskAsync(call, request, Hanging.Limit, Token) ?? throw new TimeoutException(call.Path);
 
     /// <summary>Starts a node on a new port, and waits until it has found the leader.</summary>
-    public async Task<GroupMember> JoinAsync(string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, string? region = null)
+    public async Task<GroupMember> JoinAsync(
+        string node,
+        GroupMember? through = null,
+        string? tokenFile = null,
+        string? data = null,
+        TimeProvider? time = null,
+        string? region = null
+    )
     {
         var member = await StartAsync(node, through, tokenFile, data, time, region: region);
         await member.JoinAsync();
@@ -51,7 +59,15 @@ internal sealed class Members : IAsyncDisposable
     }
 
     public async Task<GroupMember> StartAsync(
-        string node, GroupMember? through = null, string? tokenFile = null, string? data = null, TimeProvider? time = null, int? port = null, string? join = null, string? region = null)
+        string node,
+        GroupMember? through = null,
+        string? tokenFile = null,
+        string? data = null,
+        TimeProvider? time = null,
+        int? port = null,
+        string? join = null,
+        string? region = null
+    )
     {
         var settings = new Dictionary<string, string>
         {
@@ -64,7 +80,12 @@ internal sealed class Members : IAsyncDisposable
         if (region is not null)
             settings["Region"] = region;
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
-        var member = await GroupMember.StartAsync(options, time ?? TimeProvider.System, NullLoggerFactory.Instance, Token);
+        var member = await GroupMember.StartAsync(
+            options,
+            time ?? TimeProvider.System,
+            NullLoggerFactory.Instance,
+            Token
+        );
         member.StateOf = name => name == Removed ? NodeState.Removed : NodeState.Active;
         lock (_running)
             _running.Add(member);
@@ -80,8 +101,13 @@ internal sealed class Members : IAsyncDisposable
         return (a, b, c);
     }
 
-    public static Task AllVoteAsync(params GroupMember[] members) => UntilAsync(() => members.All(member =>
-        member.Replica.Value!.Voters is { IsJoint: false } known && known.Voters.ToHashSet().SetEquals(members.Select(other => other.Replica.Value!.Replica))));
+    public static Task AllVoteAsync(params GroupMember[] members) =>
+        UntilAsync(() =>
+            members.All(member =>
+                member.Replica.Value!.Voters is { IsJoint: false } known
+                && known.Voters.ToHashSet().SetEquals(members.Select(other => other.Replica.Value!.Replica))
+            )
+        );
 
     public async Task StopAsync(params GroupMember[] members)
     {

@@ -10,9 +10,21 @@ namespace GrainDb.Silo.Tests.Membership;
 
 public sealed class RegionRulesTests
 {
-    private static readonly StoredToken Stored = JoinToken.Create(new string('0', 64)).ToStored("first", DateTimeOffset.UnixEpoch, TimeSpan.FromHours(1));
+    private static readonly StoredToken Stored = JoinToken
+        .Create(new string('0', 64))
+        .ToStored("first", DateTimeOffset.UnixEpoch, TimeSpan.FromHours(1));
 
-    private static readonly ClusterRecord Eu = new(1, "eu1", new Authority("certificate", "key"), [Stored], MembershipTableContent.Empty("").Next(7, [])) { Region = "eu", FirstRegion = "eu" };
+    private static readonly ClusterRecord Eu = new(
+        1,
+        "eu1",
+        new Authority("certificate", "key"),
+        [Stored],
+        MembershipTableContent.Empty("").Next(7, [])
+    )
+    {
+        Region = "eu",
+        FirstRegion = "eu",
+    };
 
     private static readonly RegionClaim First = new("us", "us1", Guid.NewGuid());
 
@@ -24,7 +36,10 @@ public sealed class RegionRulesTests
         var (answer, next) = RegionRules.Decide(Eu, First, []);
 
         Assert.Equal([First], next!.Claims);
-        Assert.Equal(("us", "eu", "eu1", Eu.Authority), (answer.Founding!.Region, answer.Founding.FirstRegion, answer.Founding.Founder, answer.Founding.Authority));
+        Assert.Equal(
+            ("us", "eu", "eu1", Eu.Authority),
+            (answer.Founding!.Region, answer.Founding.FirstRegion, answer.Founding.Founder, answer.Founding.Authority)
+        );
         Assert.Equal((0, 0), (answer.Founding.Tokens.Count, answer.Founding.Table.Version));
     }
 
@@ -42,8 +57,14 @@ public sealed class RegionRulesTests
     {
         var other = new RegionClaim("ap", "ap1", Guid.NewGuid());
 
-        Assert.Equal((new ClaimAnswer(Verdict.Done), null), RegionRules.Decide(Claimed, new("us", "us2", Guid.NewGuid()), []));
-        Assert.Equal((new ClaimAnswer(Verdict.Done), null), RegionRules.Decide(Claimed, new("eu", "eu2", Guid.NewGuid()), []));
+        Assert.Equal(
+            (new ClaimAnswer(Verdict.Done), null),
+            RegionRules.Decide(Claimed, new("us", "us2", Guid.NewGuid()), [])
+        );
+        Assert.Equal(
+            (new ClaimAnswer(Verdict.Done), null),
+            RegionRules.Decide(Claimed, new("eu", "eu2", Guid.NewGuid()), [])
+        );
         Assert.Equal([First, other], RegionRules.Decide(Claimed, other, []).Next!.Claims);
     }
 
@@ -51,11 +72,25 @@ public sealed class RegionRulesTests
     [InlineData("us2", "us", false)]
     [InlineData("us1", "us", true)]
     [InlineData("eu2", "eu", true)]
-    public void A_founder_with_an_empty_disk_joins_the_others_of_its_region_and_never_founds_again(string known, string region, bool isRefused)
+    public void A_founder_with_an_empty_disk_joins_the_others_of_its_region_and_never_founds_again(
+        string known,
+        string region,
+        bool isRefused
+    )
     {
-        var (answer, next) = RegionRules.Decide(Claimed, First with { Id = Guid.NewGuid() }, [new(known, "host:1", 1, region)]);
+        var (answer, next) = RegionRules.Decide(
+            Claimed,
+            First with
+            {
+                Id = Guid.NewGuid(),
+            },
+            [new(known, "host:1", 1, region)]
+        );
 
-        Assert.Equal((isRefused ? VerdictKind.Refused : VerdictKind.Done, null, null), (answer.Verdict.Kind, answer.Founding, next));
+        Assert.Equal(
+            (isRefused ? VerdictKind.Refused : VerdictKind.Done, null, null),
+            (answer.Verdict.Kind, answer.Founding, next)
+        );
     }
 
     [Fact]
@@ -76,9 +111,23 @@ public sealed class RegionRulesTests
     [InlineData("eu", "u s", null, null, "the name of the node's region is invalid")]
     [InlineData("local", null, null, null, null)]
     [InlineData(null, "us", null, null, null)]
-    public void A_newcomer_names_its_region_and_a_name_that_no_other_region_has(string? group, string? named, string? knownIn, NodeState? state, string? reason)
+    public void A_newcomer_names_its_region_and_a_name_that_no_other_region_has(
+        string? group,
+        string? named,
+        string? knownIn,
+        NodeState? state,
+        string? reason
+    )
     {
-        var objection = RegionRules.FindObjection(Eu with { Region = group }, new Sender("x", Guid.NewGuid(), "x:1", named), knownIn is null ? null : new("x", "x:1", 1, knownIn), state);
+        var objection = RegionRules.FindObjection(
+            Eu with
+            {
+                Region = group,
+            },
+            new Sender("x", Guid.NewGuid(), "x:1", named),
+            knownIn is null ? null : new("x", "x:1", 1, knownIn),
+            state
+        );
 
         Assert.Equal(reason, objection?.Reason[..(reason?.Length ?? 1)]);
     }

@@ -6,7 +6,10 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 
-/// <summary>The rules by which the leader of the membership group changes the table. A silo is written as its node's letter and a generation.</summary>
+/// <summary>
+/// The rules by which the leader of the membership group changes the table. A silo is written as its node's letter and
+/// a generation.
+/// </summary>
 public sealed class RollTests
 {
     private readonly Dictionary<string, Sender> _senders = [];
@@ -151,9 +154,17 @@ public sealed class RollTests
     [Fact]
     public void The_database_says_who_may_vote_and_who_was_removed_while_it_was_down()
     {
-        var nodes = _roll.Nodes([new("a", Guid.Empty), new("z", Guid.Empty)], node => node switch { "a" or "b" => NodeState.Active, "z" => NodeState.Removed, _ => null });
+        var nodes = _roll.Nodes([new("a", Guid.Empty), new("z", Guid.Empty)], node => node switch
+            {
+                "a" or "b" => NodeState.Active,
+                "z" => NodeState.Removed,
+                _ => null,
+            });
 
-        Assert.Equal([("a", false), ("b", false), ("z", true)], nodes.Select(node => (node.Replica.Node, node.IsRemoved)));
+        Assert.Equal(
+            [("a", false), ("b", false), ("z", true)],
+            nodes.Select(node => (node.Replica.Node, node.IsRemoved))
+        );
     }
 
     [Fact]
@@ -167,25 +178,30 @@ public sealed class RollTests
         Assert.NotNull(_table.Find("a98"));
     }
 
-    private static MembershipRow RowOf(string silo) => new()
-    {
-        Silo = silo,
-        ETag = 0,
-        Status = SiloStatus.Created,
-        SiloName = silo[..1],
-        HostName = "",
-        RoleName = null,
-        ProxyPort = 0,
-        UpdateZone = 0,
-        FaultZone = 0,
-        StartTime = default,
-        IAmAliveTime = default,
-        Suspicions = null,
-    };
+    private static MembershipRow RowOf(string silo) =>
+        new()
+        {
+            Silo = silo,
+            ETag = 0,
+            Status = SiloStatus.Created,
+            SiloName = silo[..1],
+            HostName = "",
+            RoleName = null,
+            ProxyPort = 0,
+            UpdateZone = 0,
+            FaultZone = 0,
+            StartTime = default,
+            IAmAliveTime = default,
+            Suspicions = null,
+        };
 
-    private Sender SenderOf(string node) => _senders.TryGetValue(node, out var known) ? known : _senders[node] = new Sender(node, Guid.NewGuid(), $"{node}:1");
+    private Sender SenderOf(string node) =>
+        _senders.TryGetValue(node, out var known)
+            ? known
+            : _senders[node] = new Sender(node, Guid.NewGuid(), $"{node}:1");
 
-    private void Greet(string node, string? silo) => _roll.Hear(new Greeting(SenderOf(node), Guid.Empty, silo, null, null, 0));
+    private void Greet(string node, string? silo) =>
+        _roll.Hear(new Greeting(SenderOf(node), Guid.Empty, silo, null, null, 0));
 
     /// <summary>Time passes while these silos greet, and the leader buries the silent ones.</summary>
     private void Pass(double seconds, params string[] greeting)
@@ -206,10 +222,19 @@ public sealed class RollTests
     private bool Write(string by, string silo, SiloStatus status)
     {
         var row = _table.Find(silo)!;
-        var table = _roll.Write(_table, new RowWrite(by, row with { Status = status }, $"{row.ETag}", $"{_table.ETag}"));
+        var table = _roll.Write(
+            _table,
+            new RowWrite(by, row with { Status = status }, $"{row.ETag}", $"{_table.ETag}")
+        );
         _table = table ?? _table;
         return table is not null;
     }
 
-    private List<string> Living() => [.. _table.Silos.Where(row => row.Status != SiloStatus.Dead).Select(row => row.Silo).Order(StringComparer.Ordinal)];
+    private List<string> Living() =>
+        [
+            .. _table
+                .Silos.Where(row => row.Status != SiloStatus.Dead)
+                .Select(row => row.Silo)
+                .Order(StringComparer.Ordinal),
+        ];
 }

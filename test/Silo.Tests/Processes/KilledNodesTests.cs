@@ -13,14 +13,22 @@ public sealed class KilledNodesTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    private GrainDbProcess Start(int node) => GrainDbProcess.Start(
-        _directory.Path,
-        "--node", $"node{node}",
-        "--http", $"http://127.0.0.1:{_ports[node - 1]}",
-        "--silo-port", $"{_ports[node + 2]}",
-        "--gateway-port", $"{_ports[node + 5]}",
-        "--membership", "file:m",
-        "--bootstrap", "node1,node2,node3");
+    private GrainDbProcess Start(int node) =>
+        GrainDbProcess.Start(
+            _directory.Path,
+            "--node",
+            $"node{node}",
+            "--http",
+            $"http://127.0.0.1:{_ports[node - 1]}",
+            "--silo-port",
+            $"{_ports[node + 2]}",
+            "--gateway-port",
+            $"{_ports[node + 5]}",
+            "--membership",
+            "file:m",
+            "--bootstrap",
+            "node1,node2,node3"
+        );
 
     /// <summary>Looks at the table without taking part, until the named nodes and no others are active.</summary>
     private async Task ActiveAsync(params string[] nodes)
@@ -29,7 +37,13 @@ public sealed class KilledNodesTests : IDisposable
         var waited = Stopwatch.StartNew();
         while (true)
         {
-            var active = file.Exists ? file.Read().Silos.Where(row => row.Status == SiloStatus.Active).Select(row => row.SiloName).Order().ToList() : [];
+            var active = file.Exists
+                ? file.Read()
+                    .Silos.Where(row => row.Status == SiloStatus.Active)
+                    .Select(row => row.SiloName)
+                    .Order()
+                    .ToList()
+                : [];
             if (active.SequenceEqual(nodes))
                 return;
             if (waited.Elapsed > Hanging.Limit)
@@ -70,6 +84,10 @@ public sealed class KilledNodesTests : IDisposable
 
         await using var back = Start(2);
         await ActiveAsync("node2");
-        await back.AnswersAsync($"http://127.0.0.1:{_ports[1]}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
+        await back.AnswersAsync(
+            $"http://127.0.0.1:{_ports[1]}/health/live",
+            HttpStatusCode.OK,
+            TestContext.Current.CancellationToken
+        );
     }
 }

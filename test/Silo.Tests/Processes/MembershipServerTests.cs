@@ -21,10 +21,24 @@ public sealed class MembershipServerTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    private GrainDbProcess Start(string membership, int port, int node = 1, string disk = "data") => GrainDbProcess.Start(
-        _directory.Path,
-        "--node", $"node{node}", "--membership", membership, "--bootstrap", string.Join(',', Enumerable.Range(1, Nodes).Select(number => $"node{number}")), "--data", disk,
-        "--http", $"http://127.0.0.1:{port}", "--silo-port", "0", "--gateway-port", "0");
+    private GrainDbProcess Start(string membership, int port, int node = 1, string disk = "data") =>
+        GrainDbProcess.Start(
+            _directory.Path,
+            "--node",
+            $"node{node}",
+            "--membership",
+            membership,
+            "--bootstrap",
+            string.Join(',', Enumerable.Range(1, Nodes).Select(number => $"node{number}")),
+            "--data",
+            disk,
+            "--http",
+            $"http://127.0.0.1:{port}",
+            "--silo-port",
+            "0",
+            "--gateway-port",
+            "0"
+        );
 
     [Fact]
     public async Task On_PostgreSQL_a_cluster_comes_back_on_other_ports_after_kill()
@@ -44,22 +58,40 @@ public sealed class MembershipServerTests : IDisposable
     {
         using var client = new HttpClient { Timeout = Hanging.Limit };
         client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
-        await RunAsync(async (port, _) =>
-        {
-            using var request = new HttpRequestMessage(HttpMethod.Put, $"http://127.0.0.1:{port}/v1/kv/default/greeting") { Content = new StringContent("hello") };
-            request.Headers.Add("Idempotency-Key", "greeting"); // so the node finds out the outcome when the leader changes
-            using var written = await client.SendAsync(request, Cancelled);
-            Assert.True(written.IsSuccessStatusCode, $"{written.StatusCode}");
-        });
-        await RunAsync(async (port, first) =>
-        {
-            Assert.Equal("hello", await client.GetStringAsync(new Uri($"http://127.0.0.1:{port}/v1/kv/default/greeting"), Cancelled));
-            await using var second = Start(membership, 0, disk: "disk2");
-            Assert.Equal(2, await second.ExitAsync(Cancelled));
-            Assert.Contains($"on host {Dns.GetHostName()} is already running; each node needs a name of its own (--node)\n", second.Errors, StringComparison.Ordinal);
-            if (Nodes > 1)
-                await HangsAndComesBackAsync(first, $"http://127.0.0.1:{port}/v1/nodes");
-        });
+        await RunAsync(
+            async (port, _) =>
+            {
+                using var request = new HttpRequestMessage(
+                    HttpMethod.Put,
+                    $"http://127.0.0.1:{port}/v1/kv/default/greeting"
+                )
+                {
+                    Content = new StringContent("hello"),
+                };
+                // So the node finds out the outcome when the leader changes.
+                request.Headers.Add("Idempotency-Key", "greeting");
+                using var written = await client.SendAsync(request, Cancelled);
+                Assert.True(written.IsSuccessStatusCode, $"{written.StatusCode}");
+            }
+        );
+        await RunAsync(
+            async (port, first) =>
+            {
+                Assert.Equal(
+                    "hello",
+                    await client.GetStringAsync(new Uri($"http://127.0.0.1:{port}/v1/kv/default/greeting"), Cancelled)
+                );
+                await using var second = Start(membership, 0, disk: "disk2");
+                Assert.Equal(2, await second.ExitAsync(Cancelled));
+                Assert.Contains(
+                    $"on host {Dns.GetHostName()} is already running; each node needs a name of its own (--node)\n",
+                    second.Errors,
+                    StringComparison.Ordinal
+                );
+                if (Nodes > 1)
+                    await HangsAndComesBackAsync(first, $"http://127.0.0.1:{port}/v1/nodes");
+            }
+        );
 
         async Task RunAsync(Func<int, GrainDbProcess, Task> use)
         {
@@ -67,7 +99,16 @@ public sealed class MembershipServerTests : IDisposable
             List<GrainDbProcess> nodes = [.. ports.Select((port, index) => Start(membership, port, index + 1))];
             try
             {
-                await Task.WhenAll(nodes.Select((node, index) => node.AnswersAsync($"http://127.0.0.1:{ports[index]}/health/ready", HttpStatusCode.OK, Cancelled)));
+                await Task.WhenAll(
+                    nodes.Select(
+                        (node, index) =>
+                            node.AnswersAsync(
+                                $"http://127.0.0.1:{ports[index]}/health/ready",
+                                HttpStatusCode.OK,
+                                Cancelled
+                            )
+                    )
+                );
                 await use(ports[^1], nodes[0]);
             }
             finally
@@ -85,11 +126,15 @@ public sealed class MembershipServerTests : IDisposable
         node.Pause();
         await UntilShownAsync(nodes => nodes.Contains("\"live\":false", StringComparison.Ordinal));
         node.Resume();
-        await UntilShownAsync(nodes => !nodes.Contains("\"live\":false", StringComparison.Ordinal) && node.Errors.Contains("Node node1 is back", StringComparison.Ordinal));
+        await UntilShownAsync(nodes =>
+            !nodes.Contains("\"live\":false", StringComparison.Ordinal)
+            && node.Errors.Contains("Node node1 is back", StringComparison.Ordinal)
+        );
 
         async Task UntilShownAsync(Func<string, bool> isShown)
         {
-            for (var waited = Stopwatch.StartNew(); waited.Elapsed < Hanging.Limit; await Task.Delay(50, Cancelled)) // between two questions to another process
+            // Between two questions to another process.
+            for (var waited = Stopwatch.StartNew(); waited.Elapsed < Hanging.Limit; await Task.Delay(50, Cancelled))
             {
                 using var answer = await client.GetAsync(new Uri(nodesAtAnother), Cancelled);
                 if (answer.IsSuccessStatusCode && isShown(await answer.Content.ReadAsStringAsync(Cancelled)))
@@ -123,8 +168,14 @@ public sealed class MembershipServerTests : IDisposable
     public async Task A_server_that_is_away()
     {
         var port = TestPorts.Take();
-        await RefusedAsync($"postgres:Host=127.0.0.1;Port={port};Username=u;Password=secret", $"PostgreSQL server 127.0.0.1:{port} cannot be used: Connection refused");
-        await RefusedAsync($"redis:127.0.0.1:{port},password=secret,abortConnect=false", $"Redis server 127.0.0.1:{port} cannot be used: ");
+        await RefusedAsync(
+            $"postgres:Host=127.0.0.1;Port={port};Username=u;Password=secret",
+            $"PostgreSQL server 127.0.0.1:{port} cannot be used: Connection refused"
+        );
+        await RefusedAsync(
+            $"redis:127.0.0.1:{port},password=secret,abortConnect=false",
+            $"Redis server 127.0.0.1:{port} cannot be used: "
+        );
     }
 
     [Fact]
@@ -134,13 +185,17 @@ public sealed class MembershipServerTests : IDisposable
         mute.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         mute.Listen();
         var port = ((IPEndPoint)mute.LocalEndPoint!).Port;
-        foreach (var choice in new MembershipChoice[]
+        foreach (
+            var choice in new MembershipChoice[]
+            {
+                new MembershipChoice.InPostgres($"Host=127.0.0.1;Port={port};Username=u;Password=secret;Timeout=1000"),
+                new MembershipChoice.InRedis($"127.0.0.1:{port},password=secret,connectTimeout=1000000"),
+            }
+        )
         {
-            new MembershipChoice.InPostgres($"Host=127.0.0.1;Port={port};Username=u;Password=secret;Timeout=1000"),
-            new MembershipChoice.InRedis($"127.0.0.1:{port},password=secret,connectTimeout=1000000"),
-        })
-        {
-            var refused = await Assert.ThrowsAsync<StartRefusedException>(() => MembershipServer.PrepareAsync(choice, TimeSpan.FromSeconds(1)));
+            var refused = await Assert.ThrowsAsync<StartRefusedException>(() =>
+                MembershipServer.PrepareAsync(choice, TimeSpan.FromSeconds(1))
+            );
             Assert.Equal($"--membership {choice.Redacted}: the server did not answer within 1 s", refused.Message);
         }
     }
@@ -149,8 +204,14 @@ public sealed class MembershipServerTests : IDisposable
     public async Task A_wrong_password()
     {
         await using var postgres = await PostgresServer.StartAsync();
-        await RefusedAsync($"postgres:Host=127.0.0.1;Port={postgres.Port};Username=graindb;Password=wrong-cret;Database=postgres", "password authentication failed for user \"graindb\"");
+        await RefusedAsync(
+            $"postgres:Host=127.0.0.1;Port={postgres.Port};Username=graindb;Password=wrong-cret;Database=postgres",
+            "password authentication failed for user \"graindb\""
+        );
         await using var redis = await RedisServer.StartAsync();
-        await RefusedAsync($"redis:127.0.0.1:{redis.Port},password=wrong-cret", $"Redis server 127.0.0.1:{redis.Port} cannot be used: ");
+        await RefusedAsync(
+            $"redis:127.0.0.1:{redis.Port},password=wrong-cret",
+            $"Redis server 127.0.0.1:{redis.Port} cannot be used: "
+        );
     }
 }

@@ -8,10 +8,16 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 
-/// <summary>The program with the cluster's own membership, on loopback. <c>test/Faults</c> has it on several hosts.</summary>
+/// <summary>
+/// The program with the cluster's own membership, on loopback. <c>test/Faults</c> has it on several hosts.
+/// </summary>
 public sealed class OwnMembershipTests : IDisposable
 {
-    private static readonly Dictionary<string, string> LogEverything = new() { ["GrainDb__LogLevel"] = "Trace", ["Logging__LogLevel__Default"] = "Trace" };
+    private static readonly Dictionary<string, string> LogEverything = new()
+    {
+        ["GrainDb__LogLevel"] = "Trace",
+        ["Logging__LogLevel__Default"] = "Trace",
+    };
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -27,27 +33,41 @@ public sealed class OwnMembershipTests : IDisposable
         await using (var old = await ReadyAsync("a", a, inFiles))
         {
             await RunAsync(0, "put", "greeting", "hello", "--endpoint", a.Url);
-            Assert.Contains("data/a", await RunAsync(2, "migrate-membership", "--node", "a"), StringComparison.Ordinal); // it still runs
+            // It still runs.
+            Assert.Contains("data/a", await RunAsync(2, "migrate-membership", "--node", "a"), StringComparison.Ordinal);
             old.Terminate();
             await old.EndsWellAsync(Token);
         }
 
         Assert.Contains("migrate-membership", await RunAsync(2, a.Of("a")), StringComparison.Ordinal);
         await RunAsync(0, "migrate-membership", "--node", "a");
-        Assert.Contains("uses the cluster's own membership", await RunAsync(2, [.. a.Of("a"), .. inFiles]), StringComparison.Ordinal);
+        Assert.Contains(
+            "uses the cluster's own membership",
+            await RunAsync(2, [.. a.Of("a"), .. inFiles]),
+            StringComparison.Ordinal
+        );
 
-        await using var second = Start("b", b, "--join", $"127.0.0.1:{a.Cluster}", "--token-file", "data/join.token"); // it waits for the first
+        // It waits for the first.
+        await using var second = Start("b", b, "--join", $"127.0.0.1:{a.Cluster}", "--token-file", "data/join.token");
         await using var first = await ReadyAsync("a", a);
         await second.AnswersAsync($"{b.Url}/health/ready", HttpStatusCode.OK, Token);
         Assert.Equal("hello", await second.AnswersAsync($"{b.Url}/v1/kv/default/greeting", HttpStatusCode.OK, Token));
-        var token = (await RunAsync(0, "tokens", "create", "later", "--endpoint", b.Url)).Split('\n').Single(line => line.StartsWith("gdbjoin_", StringComparison.Ordinal));
+        var token = (await RunAsync(0, "tokens", "create", "later", "--endpoint", b.Url))
+            .Split('\n')
+            .Single(line => line.StartsWith("gdbjoin_", StringComparison.Ordinal));
 
         using var key = Authority.NewKey();
         var now = TimeProvider.System.GetUtcNow();
-        var foreign = NodeCertificate.Of(Authority.Create(now).Issue("b", key.ExportSubjectPublicKeyInfo(), ["localhost"], now), key);
+        var foreign = NodeCertificate.Of(
+            Authority.Create(now).Issue("b", key.ExportSubjectPublicKeyInfo(), ["localhost"], now),
+            key
+        );
         var own = new NodeCertificate(await File.ReadAllTextAsync(_directory["data/b/cluster/node.pem"], Token));
         foreach (var port in (int[])[a.Silo, a.Gateway])
-            Assert.Equal((false, false), (await IsLetInAsync(port, null), await IsLetInAsync(port, foreign.Certificate)));
+            Assert.Equal(
+                (false, false),
+                (await IsLetInAsync(port, null), await IsLetInAsync(port, foreign.Certificate))
+            );
         Assert.True(await IsLetInAsync(a.Silo, own.Certificate));
 
         second.Terminate();
@@ -56,7 +76,15 @@ public sealed class OwnMembershipTests : IDisposable
         await first.EndsWellAsync(Token);
         var logs = first.Errors + second.Errors;
         Assert.Contains("trce: ", logs, StringComparison.Ordinal);
-        foreach (var secret in (string[])[token[^40..], (await File.ReadAllTextAsync(_directory["data/join.token"], Token)).Trim()[^40..], own.Pem.Split('\n')[^3], "PRIVATE KEY"])
+        foreach (
+            var secret in (string[])
+                [
+                    token[^40..],
+                    (await File.ReadAllTextAsync(_directory["data/join.token"], Token)).Trim()[^40..],
+                    own.Pem.Split('\n')[^3],
+                    "PRIVATE KEY",
+                ]
+        )
             Assert.DoesNotContain(secret, logs, StringComparison.Ordinal);
     }
 
@@ -66,8 +94,17 @@ public sealed class OwnMembershipTests : IDisposable
         var ports = new Ports();
         Assert.Contains("graindb init", await RunAsync(2, ports.Of("a")), StringComparison.Ordinal);
 
-        await using var waiting = Start("a", ports, "--join", $"127.0.0.1:{ports.Cluster}", "--token-file", "later.token");
-        await Membership.Members.UntilAsync(() => waiting.Errors.Contains("later.token is missing", StringComparison.Ordinal));
+        await using var waiting = Start(
+            "a",
+            ports,
+            "--join",
+            $"127.0.0.1:{ports.Cluster}",
+            "--token-file",
+            "later.token"
+        );
+        await Membership.Members.UntilAsync(() =>
+            waiting.Errors.Contains("later.token is missing", StringComparison.Ordinal)
+        );
         waiting.Terminate();
 
         await waiting.EndsWellAsync(Token);
@@ -90,7 +127,8 @@ public sealed class OwnMembershipTests : IDisposable
                     RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=a",
                     LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate,
                 },
-                Token);
+                Token
+            );
             return await tls.ReadAsync(new byte[1], Token).AsTask().WaitAsync(Hanging.Limit, Token) > 0;
         }
         catch (Exception exception) when (exception is IOException or AuthenticationException)
@@ -99,7 +137,8 @@ public sealed class OwnMembershipTests : IDisposable
         }
     }
 
-    private GrainDbProcess Start(string node, Ports ports, params string[] options) => GrainDbProcess.Start(_directory.Path, LogEverything, [.. ports.Of(node), .. options]);
+    private GrainDbProcess Start(string node, Ports ports, params string[] options) =>
+        GrainDbProcess.Start(_directory.Path, LogEverything, [.. ports.Of(node), .. options]);
 
     private async Task<GrainDbProcess> ReadyAsync(string node, Ports ports, params string[] options)
     {
@@ -133,6 +172,18 @@ public sealed class OwnMembershipTests : IDisposable
 
         public int Cluster { get; } = TestPorts.Take();
 
-        public string[] Of(string node) => ["--node", node, "--http", Url, "--silo-port", $"{Silo}", "--gateway-port", $"{Gateway}", "--cluster-port", $"{Cluster}"];
+        public string[] Of(string node) =>
+            [
+                "--node",
+                node,
+                "--http",
+                Url,
+                "--silo-port",
+                $"{Silo}",
+                "--gateway-port",
+                $"{Gateway}",
+                "--cluster-port",
+                $"{Cluster}",
+            ];
     }
 }

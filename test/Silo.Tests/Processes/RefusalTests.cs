@@ -5,7 +5,9 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 
-/// <summary>What cannot start ends with exit code 2, one line on standard error, and nothing on standard output.</summary>
+/// <summary>
+/// What cannot start ends with exit code 2, one line on standard error, and nothing on standard output.
+/// </summary>
 public sealed class RefusalTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -20,10 +22,16 @@ public sealed class RefusalTests : IDisposable
         return Assert.Single(process.Errors.TrimEnd('\n').Split('\n'));
     }
 
-    /// <summary>What is found out only by starting comes after the line of settings, and alone: no stack traces.</summary>
+    /// <summary>
+    /// What is found out only by starting comes after the line of settings, and alone: no stack traces.
+    /// </summary>
     private static string LastOfTwoLines(GrainDbProcess process)
     {
-        var lines = process.Errors.TrimEnd('\n').Split('\n').Where(line => !line.Contains(" info: ", StringComparison.Ordinal)).ToList();
+        var lines = process
+            .Errors.TrimEnd('\n')
+            .Split('\n')
+            .Where(line => !line.Contains(" info: ", StringComparison.Ordinal))
+            .ToList();
         if (lines.Count != 2)
             Assert.Fail(process.Errors);
         Assert.StartsWith("configuration: ", lines[0], StringComparison.Ordinal);
@@ -31,12 +39,19 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public async Task A_wrong_option() => Assert.Equal("graindb: --nods: unknown option, --help shows the command line", await RefusedAsync("--nods", "3"));
+    public async Task A_wrong_option() =>
+        Assert.Equal(
+            "graindb: --nods: unknown option, --help shows the command line",
+            await RefusedAsync("--nods", "3")
+        );
 
     [Fact]
     public async Task A_wrong_value_of_the_environment()
     {
-        await using var process = GrainDbProcess.Start(_directory.Path, new Dictionary<string, string> { ["GrainDb__Nodes"] = "many" });
+        await using var process = GrainDbProcess.Start(
+            _directory.Path,
+            new Dictionary<string, string> { ["GrainDb__Nodes"] = "many" }
+        );
         Assert.Equal(2, await process.ExitAsync(TestContext.Current.CancellationToken));
         Assert.Equal("graindb: GrainDb:Nodes many: must be a whole number from 1 to 16\n", process.Errors);
     }
@@ -44,7 +59,13 @@ public sealed class RefusalTests : IDisposable
     [Fact]
     public async Task A_certificate_that_does_not_exist()
     {
-        await using var process = GrainDbProcess.Start(_directory.Path, "--http", "https://127.0.0.1:0", "--tls-cert", "absent.pem");
+        await using var process = GrainDbProcess.Start(
+            _directory.Path,
+            "--http",
+            "https://127.0.0.1:0",
+            "--tls-cert",
+            "absent.pem"
+        );
         Assert.Equal(2, await process.ExitAsync(TestContext.Current.CancellationToken));
         Assert.Contains("absent.pem: must be a PEM certificate", LastOfTwoLines(process), StringComparison.Ordinal);
     }
@@ -54,20 +75,46 @@ public sealed class RefusalTests : IDisposable
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var process = GrainDbProcess.Start(
-            _directory.Path, "--node", "a", "--membership", "file:m", "--bootstrap", "a", "--http", url, "--silo-port", "0", "--gateway-port", "0", "--insecure-network", "10.0.0.0/24");
+            _directory.Path,
+            "--node",
+            "a",
+            "--membership",
+            "file:m",
+            "--bootstrap",
+            "a",
+            "--http",
+            url,
+            "--silo-port",
+            "0",
+            "--gateway-port",
+            "0",
+            "--insecure-network",
+            "10.0.0.0/24"
+        );
         await process.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         var waited = Stopwatch.StartNew();
-        while (!process.Errors.Contains("graindb: WARNING: ", StringComparison.Ordinal) && waited.Elapsed < Hanging.Limit)
-            await Task.Delay(20, TestContext.Current.CancellationToken); // another thread reads the output of the process
+        while (
+            !process.Errors.Contains("graindb: WARNING: ", StringComparison.Ordinal) && waited.Elapsed < Hanging.Limit
+        )
+            // Another thread reads the output of the process.
+            await Task.Delay(20, TestContext.Current.CancellationToken);
         Assert.Contains(
-            "graindb: WARNING: this node serves the network 10.0.0.0/24 without authentication: every machine there can read and change all data\n", process.Errors, StringComparison.Ordinal);
+            "graindb: WARNING: this node serves the network 10.0.0.0/24 without authentication: "
+                + "every machine there can read and change all data\n",
+            process.Errors,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task A_data_directory_that_is_a_file()
     {
         await File.WriteAllTextAsync(_directory["data"], "", TestContext.Current.CancellationToken);
-        Assert.StartsWith($"graindb: --data {_directory["data"]}: not a usable directory: ", await RefusedAsync("--http", "http://127.0.0.1:0"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"graindb: --data {_directory["data"]}: not a usable directory: ",
+            await RefusedAsync("--http", "http://127.0.0.1:0"),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -77,7 +124,10 @@ public sealed class RefusalTests : IDisposable
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         taken.Listen();
         var port = ((IPEndPoint)taken.LocalEndPoint!).Port;
-        Assert.Equal($"graindb: --http {port}: the port is in use on 127.0.0.1", await RefusedAsync("--http", $"http://127.0.0.1:{port}"));
+        Assert.Equal(
+            $"graindb: --http {port}: the port is in use on 127.0.0.1",
+            await RefusedAsync("--http", $"http://127.0.0.1:{port}")
+        );
     }
 
     [Fact]
@@ -89,7 +139,21 @@ public sealed class RefusalTests : IDisposable
         var port = ((IPEndPoint)taken.LocalEndPoint!).Port;
         Assert.Equal(
             $"graindb: --silo-port {port}: the port is in use on 127.0.0.1",
-            await RefusedAsync("--node", "a", "--membership", "file:m", "--bootstrap", "a", "--http", "http://127.0.0.1:0", "--silo-port", $"{port}", "--gateway-port", "0"));
+            await RefusedAsync(
+                "--node",
+                "a",
+                "--membership",
+                "file:m",
+                "--bootstrap",
+                "a",
+                "--http",
+                "http://127.0.0.1:0",
+                "--silo-port",
+                $"{port}",
+                "--gateway-port",
+                "0"
+            )
+        );
     }
 
     [Fact]
@@ -99,15 +163,30 @@ public sealed class RefusalTests : IDisposable
         await using var first = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
         await first.AnswersAsync($"{url}/health/live", HttpStatusCode.OK, TestContext.Current.CancellationToken);
         Assert.Equal(
-            $"graindb: --data {_directory["data"]}: in use by another graindb process ({_directory["data/embedded.lock"]} is locked)",
-            await RefusedAsync("--http", "http://127.0.0.1:0"));
+            $"graindb: --data {_directory["data"]}: "
+                + $"in use by another graindb process ({_directory["data/embedded.lock"]} is locked)",
+            await RefusedAsync("--http", "http://127.0.0.1:0")
+        );
     }
 
     [Fact]
     public async Task A_second_process_for_the_same_node()
     {
         string[] Node(string membership, string url) =>
-            ["--node", "a", "--membership", membership, "--bootstrap", "a", "--http", url, "--silo-port", "0", "--gateway-port", "0"];
+            [
+                "--node",
+                "a",
+                "--membership",
+                membership,
+                "--bootstrap",
+                "a",
+                "--http",
+                url,
+                "--silo-port",
+                "0",
+                "--gateway-port",
+                "0",
+            ];
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
         await using var first = GrainDbProcess.Start(_directory.Path, Node("file:m1", url));
         await first.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, TestContext.Current.CancellationToken);
@@ -115,17 +194,25 @@ public sealed class RefusalTests : IDisposable
         await using var second = GrainDbProcess.Start(_directory.Path, Node("file:m2", "http://127.0.0.1:0"));
         Assert.Equal(2, await second.ExitAsync(TestContext.Current.CancellationToken));
         Assert.Equal("", second.Output);
-        Assert.Equal($"graindb: node a: the data directory {_directory["data/a"]} is in use by another process", LastOfTwoLines(second));
+        Assert.Equal(
+            $"graindb: node a: the data directory {_directory["data/a"]} is in use by another process",
+            LastOfTwoLines(second)
+        );
     }
 
     [Fact]
     public async Task Fewer_nodes_than_the_ranges_need()
     {
         Directory.CreateDirectory(_directory["data"]);
-        await File.WriteAllTextAsync(_directory["data/embedded.json"], """{"nodes":3}""", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            _directory["data/embedded.json"],
+            """{"nodes":3}""",
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal(
             $"graindb: --nodes 2: {_directory["data"]} holds an embedded cluster of 3 nodes, and its ranges need 3",
-            await RefusedAsync("--http", "http://127.0.0.1:0", "--nodes", "2"));
+            await RefusedAsync("--http", "http://127.0.0.1:0", "--nodes", "2")
+        );
     }
 
     [Fact]
@@ -134,12 +221,27 @@ public sealed class RefusalTests : IDisposable
         Directory.CreateDirectory(_directory["m"]);
         await File.WriteAllTextAsync(_directory["m/membership.json"], "{", TestContext.Current.CancellationToken);
         await using var process = GrainDbProcess.Start(
-            _directory.Path, "--node", "a", "--membership", "file:m", "--bootstrap", "a", "--http", "http://127.0.0.1:0", "--silo-port", "0", "--gateway-port", "0");
+            _directory.Path,
+            "--node",
+            "a",
+            "--membership",
+            "file:m",
+            "--bootstrap",
+            "a",
+            "--http",
+            "http://127.0.0.1:0",
+            "--silo-port",
+            "0",
+            "--gateway-port",
+            "0"
+        );
         Assert.Equal(2, await process.ExitAsync(TestContext.Current.CancellationToken));
         Assert.Equal("", process.Output);
         Assert.Equal(
-            $"graindb: membership table {_directory["m/membership.json"]} is not a membership table; stop all nodes that use it, delete it, and start them again",
-            LastOfTwoLines(process));
+            $"graindb: membership table {_directory["m/membership.json"]} is not a membership table; "
+                + "stop all nodes that use it, delete it, and start them again",
+            LastOfTwoLines(process)
+        );
     }
 
     [Theory]

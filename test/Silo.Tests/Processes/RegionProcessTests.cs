@@ -19,17 +19,33 @@ public sealed class RegionProcessTests : IDisposable
     [Fact]
     public async Task An_embedded_database_serves_each_region_on_its_own_port()
     {
-        await using var process = GrainDbProcess.Start(_directory.Path, "--regions", "eu,us", "--region-delay", "5ms", "--http", "http://127.0.0.1:0");
+        await using var process = GrainDbProcess.Start(
+            _directory.Path,
+            "--regions",
+            "eu,us",
+            "--region-delay",
+            "5ms",
+            "--http",
+            "http://127.0.0.1:0"
+        );
         var urls = await UrlsAsync(process, regions: 2);
 
         await PutAsync(urls[1]);
 
         Assert.Equal("hello", await process.AnswersAsync(urls[0] + Greeting, HttpStatusCode.OK, Token));
         await process.AnswersAsync($"{urls[1]}/health/ready", HttpStatusCode.OK, Token);
-        Assert.Contains("orleans_", await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token), StringComparison.Ordinal);
+        Assert.Contains(
+            "orleans_",
+            await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token),
+            StringComparison.Ordinal
+        );
         var waited = System.Diagnostics.Stopwatch.StartNew();
-        while (await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token) is var metrics
-            && !Telemetry.DocumentedMetricsTests.OfReaders.All(name => metrics.Contains($"\n{name}{{", StringComparison.Ordinal)))
+        while (
+            await process.AnswersAsync($"{urls[1]}/metrics", HttpStatusCode.OK, Token) is var metrics
+            && !Telemetry.DocumentedMetricsTests.OfReaders.All(name =>
+                metrics.Contains($"\n{name}{{", StringComparison.Ordinal)
+            )
+        )
         {
             Assert.True(waited.Elapsed < Hanging.Limit, "the readers of the system's keyspaces show in no metric");
             await Task.Delay(100, Token); // between two questions to another process
@@ -37,20 +53,34 @@ public sealed class RegionProcessTests : IDisposable
 
         await StopAsync(process);
         Assert.Equal(
-            [$"graindb ready node=eu1 http={urls[0]}", $"graindb ready node=us1 http={urls[1]}", $"graindb region name=eu http={urls[0]}", $"graindb region name=us http={urls[1]}"],
-            process.Output.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal));
+            [
+                $"graindb ready node=eu1 http={urls[0]}",
+                $"graindb ready node=us1 http={urls[1]}",
+                $"graindb region name=eu http={urls[0]}",
+                $"graindb region name=us http={urls[1]}",
+            ],
+            process.Output.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal)
+        );
     }
 
     [LongFact]
     public async Task An_embedded_database_restarts_on_its_data_and_gains_a_region()
     {
-        await using (var before = GrainDbProcess.Start(_directory.Path, "--regions", "eu,us", "--http", "http://127.0.0.1:0"))
+        await using (
+            var before = GrainDbProcess.Start(_directory.Path, "--regions", "eu,us", "--http", "http://127.0.0.1:0")
+        )
         {
             await PutAsync((await UrlsAsync(before, regions: 2))[0]);
             await StopAsync(before);
         }
 
-        await using var process = GrainDbProcess.Start(_directory.Path, "--regions", "ap,eu,us", "--http", "http://127.0.0.1:0");
+        await using var process = GrainDbProcess.Start(
+            _directory.Path,
+            "--regions",
+            "ap,eu,us",
+            "--http",
+            "http://127.0.0.1:0"
+        );
         foreach (var url in await UrlsAsync(process, regions: 3))
             Assert.Equal("hello", await process.AnswersAsync(url + Greeting, HttpStatusCode.OK, Token));
         await StopAsync(process);
@@ -69,14 +99,17 @@ public sealed class RegionProcessTests : IDisposable
         await Task.WhenAll(ReadyAsync(eu), ReadyAsync(us1), ReadyAsync(us2), ReadyAsync(witness));
         await PutAsync(_ports["us1"].Url);
         Assert.Equal("hello", await eu.AnswersAsync(_ports["eu1"].Url + Greeting, HttpStatusCode.OK, Token));
-        var (founder, other, name) = us1.Errors.Contains("founds the membership group", StringComparison.Ordinal) ? (us1, us2, "us2") : (us2, us1, "us1");
+        var (founder, other, name) = us1.Errors.Contains("founds the membership group", StringComparison.Ordinal)
+            ? (us1, us2, "us2")
+            : (us2, us1, "us1");
         Assert.DoesNotContain("founds the membership group", other.Errors, StringComparison.Ordinal);
 
         await StopAsync(eu, witness);
         other.Kill();
         await other.ExitAsync(Token);
         await using var again = Start(name);
-        await again.AnswersAsync($"{_ports[name].Url}/health/live", HttpStatusCode.OK, Token); // the port opens when the silo has joined its region
+        // The port opens when the silo has joined its region.
+        await again.AnswersAsync($"{_ports[name].Url}/health/live", HttpStatusCode.OK, Token);
 
         await using var euAgain = Start("eu1"); // at new ports, as is the witness
         await using var witnessAgain = Start("w");
@@ -90,12 +123,20 @@ public sealed class RegionProcessTests : IDisposable
         Assert.False(process.HasExited, process.Errors);
         return Urls();
 
-        string[] Urls() => [.. process.Output.Split('\n').Where(line => line.StartsWith("graindb region ", StringComparison.Ordinal)).Select(line => line.Split("http=")[1])];
+        string[] Urls() =>
+            [
+                .. process
+                    .Output.Split('\n')
+                    .Where(line => line.StartsWith("graindb region ", StringComparison.Ordinal))
+                    .Select(line => line.Split("http=")[1]),
+            ];
     }
 
     private static async Task ReadyAsync(GrainDbProcess process)
     {
-        await Members.UntilAsync(() => process.Output.Contains("graindb ready ", StringComparison.Ordinal) || process.HasExited);
+        await Members.UntilAsync(() =>
+            process.Output.Contains("graindb ready ", StringComparison.Ordinal) || process.HasExited
+        );
         Assert.False(process.HasExited, process.Errors);
     }
 
@@ -117,6 +158,20 @@ public sealed class RegionProcessTests : IDisposable
     {
         var (url, cluster) = _ports[node] = ($"http://127.0.0.1:{TestPorts.Take()}", TestPorts.Take());
         return GrainDbProcess.Start(
-            _directory.Path, ["--node", node, "--http", url, "--silo-port", $"{TestPorts.Take()}", "--gateway-port", $"{TestPorts.Take()}", "--cluster-port", $"{cluster}", .. options]);
+            _directory.Path,
+            [
+                "--node",
+                node,
+                "--http",
+                url,
+                "--silo-port",
+                $"{TestPorts.Take()}",
+                "--gateway-port",
+                $"{TestPorts.Take()}",
+                "--cluster-port",
+                $"{cluster}",
+                .. options,
+            ]
+        );
     }
 }

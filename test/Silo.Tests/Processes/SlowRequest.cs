@@ -4,21 +4,24 @@ using System.Text;
 
 namespace GrainDb.Silo.Tests.Processes;
 
-/// <summary>A request whose head comes in two parts: between them it is under way, for as long as a test needs.</summary>
+/// <summary>
+/// A request whose head comes in two parts: between them it is under way, for as long as a test needs.
+/// </summary>
 internal sealed class SlowRequest : IDisposable
 {
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp);
 
-    private SlowRequest()
-    {
-    }
+    private SlowRequest() { }
 
     /// <summary>Sends all of the head but the line that ends it.</summary>
     public static async Task<SlowRequest> BeginAsync(int port, string path, CancellationToken cancellationToken)
     {
         var request = new SlowRequest();
         await request._socket.ConnectAsync(IPAddress.Loopback, port, cancellationToken);
-        await request._socket.SendAsync(Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n"), cancellationToken);
+        await request._socket.SendAsync(
+            Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n"),
+            cancellationToken
+        );
         return request;
     }
 

@@ -9,7 +9,11 @@ public sealed class VerbTests
     public async Task A_verb_prints_to_a_pipe_and_starts_no_server()
     {
         using var directory = new TemporaryDirectory();
-        await File.WriteAllTextAsync(Path.Combine(directory.Path, "rows.csv"), "key;value\na;1", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            Path.Combine(directory.Path, "rows.csv"),
+            "key;value\na;1",
+            TestContext.Current.CancellationToken
+        );
 
         await using var process = GrainDbProcess.Start(directory.Path, "import", "rows.csv", "--dry-run", "--json");
 

@@ -14,7 +14,11 @@ internal sealed class PostgresServer : ServerProcess
     public static async Task<PostgresServer> StartAsync()
     {
         var programs = System.IO.Directory.Exists("/usr/lib/postgresql")
-            ? System.IO.Directory.GetDirectories("/usr/lib/postgresql").Select(version => Path.Combine(version, "bin")).Where(bin => File.Exists(Path.Combine(bin, "initdb"))).Max()
+            ? System
+                .IO.Directory.GetDirectories("/usr/lib/postgresql")
+                .Select(version => Path.Combine(version, "bin"))
+                .Where(bin => File.Exists(Path.Combine(bin, "initdb")))
+                .Max()
             : null;
         Assert.SkipWhen(programs is null, "needs the package postgresql");
         var server = new PostgresServer();
@@ -24,9 +28,30 @@ internal sealed class PostgresServer : ServerProcess
             await File.WriteAllTextAsync(server.Directory["password"], Password);
             if (Environment.IsPrivilegedProcess)
                 await RunAsync("chown", "-R", User, server.Directory.Path);
-            await RunAsUserAsync(Path.Combine(programs, "initdb"), "-D", data, "-U", "graindb", "--auth=scram-sha-256",
-                $"--pwfile={server.Directory["password"]}", "--no-sync", "--no-locale", "--encoding=UTF8");
-            var (program, arguments) = AsUser(Path.Combine(programs, "postgres"), "-D", data, "-h", "127.0.0.1", "-p", $"{server.Port}", "-k", server.Directory.Path, "-F");
+            await RunAsUserAsync(
+                Path.Combine(programs, "initdb"),
+                "-D",
+                data,
+                "-U",
+                "graindb",
+                "--auth=scram-sha-256",
+                $"--pwfile={server.Directory["password"]}",
+                "--no-sync",
+                "--no-locale",
+                "--encoding=UTF8"
+            );
+            var (program, arguments) = AsUser(
+                Path.Combine(programs, "postgres"),
+                "-D",
+                data,
+                "-h",
+                "127.0.0.1",
+                "-p",
+                $"{server.Port}",
+                "-k",
+                server.Directory.Path,
+                "-F"
+            );
             await server.StartAsync(server.ConnectAsync, program, arguments);
             return server;
         }
@@ -50,7 +75,8 @@ internal sealed class PostgresServer : ServerProcess
     }
 
     /// <summary>setpriv becomes the program, so a signal to it reaches the server.</summary>
-    private static (string Program, string[] Arguments) AsUser(string program, params string[] arguments) => Environment.IsPrivilegedProcess
-        ? ("setpriv", ["--reuid", User, "--regid", User, "--clear-groups", program, .. arguments])
-        : (program, arguments);
+    private static (string Program, string[] Arguments) AsUser(string program, params string[] arguments) =>
+        Environment.IsPrivilegedProcess
+            ? ("setpriv", ["--reuid", User, "--regid", User, "--clear-groups", program, .. arguments])
+            : (program, arguments);
 }

@@ -17,7 +17,19 @@ internal sealed class RedisServer : ServerProcess
         try
         {
             await server.StartAsync(
-                server.ConnectAsync, Program, "--bind", "127.0.0.1", "--port", $"{server.Port}", "--dir", server.Directory.Path, "--save", "", "--requirepass", Password);
+                server.ConnectAsync,
+                Program,
+                "--bind",
+                "127.0.0.1",
+                "--port",
+                $"{server.Port}",
+                "--dir",
+                server.Directory.Path,
+                "--save",
+                "",
+                "--requirepass",
+                Password
+            );
             return server;
         }
         catch

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace GrainDb.Silo.Tests.Servers;
 
-/// <summary>A server from a package of the system, on a free port of loopback, with its data in a directory of its own. Ends with the test.</summary>
+/// <summary>
+/// A server from a package of the system, on a free port of loopback, with its data in a directory of its own. Ends
+/// with the test.
+/// </summary>
 internal abstract class ServerProcess : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -17,17 +20,34 @@ internal abstract class ServerProcess : IAsyncDisposable
     /// <summary>Runs a program to its end.</summary>
     protected static async Task RunAsync(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments)
+            {
+                UseShellExecute = false,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync().WaitAsync(Hanging.Limit);
         if (process.ExitCode != 0)
-            throw new InvalidOperationException($"{program} ended with {process.ExitCode}: {await output}{await errors}");
+            throw new InvalidOperationException(
+                $"{program} ended with {process.ExitCode}: {await output}{await errors}"
+            );
     }
 
     /// <summary>Starts the server and waits until it lets somebody in.</summary>
     protected async Task StartAsync(Func<Task> connect, string program, params string[] arguments)
     {
-        _process = new Process { StartInfo = new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true } };
+        _process = new Process
+        {
+            StartInfo = new ProcessStartInfo(program, arguments)
+            {
+                UseShellExecute = false,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            },
+        };
         _process.OutputDataReceived += static (_, _) => { };
         _process.ErrorDataReceived += static (_, _) => { };
         _process.Start();
@@ -53,7 +73,8 @@ internal abstract class ServerProcess : IAsyncDisposable
         if (_process is not null)
         {
             if (!_process.HasExited)
-                _ = GrainDbProcess.SendSignal(_process.Id, 2); // PostgreSQL ends at once, and tidies up its shared memory
+                // PostgreSQL ends at once, and tidies up its shared memory.
+                _ = GrainDbProcess.SendSignal(_process.Id, 2);
             await _process.WaitForExitAsync().WaitAsync(Hanging.Limit);
             _process.Dispose();
         }

@@ -8,7 +8,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 
-/// <summary>A collector on a free loopback port that keeps what it is sent. It speaks gRPC or HTTP, like the two ports of a real one.</summary>
+/// <summary>
+/// A collector on a free loopback port that keeps what it is sent. It speaks gRPC or HTTP, like the two ports of a real
+/// one.
+/// </summary>
 internal sealed class Collector : IAsyncDisposable
 {
     /// <summary>An empty message, without compression.</summary>
@@ -19,14 +22,25 @@ internal sealed class Collector : IAsyncDisposable
     private Collector(bool isGrpc)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(
-            IPAddress.Loopback, 0, listen => listen.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
+                kestrel.Listen(IPAddress.Loopback, 0, listen =>
+                    listen.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1
+                )
+            );
         _application = builder.Build();
         _application.Run(async context =>
         {
             using var body = new MemoryStream();
             await context.Request.Body.CopyToAsync(body, context.RequestAborted);
-            Received.Enqueue(new Export(context.Request.Path, context.Request.Headers["x-tenant"].ToString(), Encoding.Latin1.GetString(body.ToArray())));
+            Received.Enqueue(
+                new Export(
+                    context.Request.Path,
+                    context.Request.Headers["x-tenant"].ToString(),
+                    Encoding.Latin1.GetString(body.ToArray())
+                )
+            );
             if (!isGrpc)
                 return;
             context.Response.ContentType = "application/grpc";
@@ -54,7 +68,12 @@ internal sealed class Collector : IAsyncDisposable
         patience.CancelAfter(Hanging.Limit);
         while (true)
         {
-            if (Received.FirstOrDefault(export => export.Path == path && texts.All(text => export.Body.Contains(text, StringComparison.Ordinal))) is { } found)
+            if (
+                Received.FirstOrDefault(export =>
+                    export.Path == path && texts.All(text => export.Body.Contains(text, StringComparison.Ordinal))
+                ) is
+                { } found
+            )
                 return found;
             await Task.Delay(20, patience.Token); // another process exports when it likes
         }

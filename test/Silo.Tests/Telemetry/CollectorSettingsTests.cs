@@ -14,7 +14,9 @@ public sealed class CollectorSettingsTests
     {
         Assert.False(Read([]).HasCollector("METRICS"));
         Assert.False(Read(new() { [Endpoint] = " ", ["OTEL_SERVICE_NAME"] = "shop" }).HasCollector("METRICS"));
-        Assert.False(Read(new() { [Endpoint] = "http://127.0.0.1:4317", ["OTEL_SDK_DISABLED"] = "true" }).HasCollector("METRICS"));
+        Assert.False(
+            Read(new() { [Endpoint] = "http://127.0.0.1:4317", ["OTEL_SDK_DISABLED"] = "true" }).HasCollector("METRICS")
+        );
         Assert.True(Read(new() { [Endpoint] = "http://127.0.0.1:4317" }).HasCollector("METRICS"));
     }
 
@@ -29,26 +31,37 @@ public sealed class CollectorSettingsTests
     [Fact]
     public void What_is_set_for_one_signal_is_that_signals_alone()
     {
-        var settings = Read(new()
-        {
-            ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "http://127.0.0.1:4318/own/traces",
-            ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "http/protobuf",
-            ["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] = "x-tenant=ada",
-            ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "1234",
-        });
+        var settings = Read(
+            new()
+            {
+                ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "http://127.0.0.1:4318/own/traces",
+                ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "http/protobuf",
+                ["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] = "x-tenant=ada",
+                ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "1234",
+            }
+        );
         Assert.False(settings.HasCollector("METRICS"));
         Assert.True(settings.HasCollector("TRACES"));
         var exporter = new OtlpExporterOptions();
         settings.Apply(exporter, "TRACES");
         Assert.Equal(
             (new Uri("http://127.0.0.1:4318/own/traces"), OtlpExportProtocol.HttpProtobuf, "x-tenant=ada", 1234),
-            (exporter.Endpoint, exporter.Protocol, exporter.Headers, exporter.TimeoutMilliseconds));
+            (exporter.Endpoint, exporter.Protocol, exporter.Headers, exporter.TimeoutMilliseconds)
+        );
     }
 
     [Fact]
     public void The_setting_takes_the_place_of_every_endpoint()
     {
-        var settings = Read(new() { [Endpoint] = "http://127.0.0.1:1", ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "http://127.0.0.1:2", ["OTEL_SDK_DISABLED"] = "true" }, new Uri("http://127.0.0.1:3"));
+        var settings = Read(
+            new()
+            {
+                [Endpoint] = "http://127.0.0.1:1",
+                ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "http://127.0.0.1:2",
+                ["OTEL_SDK_DISABLED"] = "true",
+            },
+            new Uri("http://127.0.0.1:3")
+        );
         Assert.Equal(new Dictionary<string, string?> { [Endpoint] = "http://127.0.0.1:3/" }, settings.Variables);
         Assert.True(settings.HasCollector("TRACES"));
     }

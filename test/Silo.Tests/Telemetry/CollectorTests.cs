@@ -4,7 +4,9 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 
-/// <summary>The standard variables of OpenTelemetry, tried with the real binary and a collector for each protocol.</summary>
+/// <summary>
+/// The standard variables of OpenTelemetry, tried with the real binary and a collector for each protocol.
+/// </summary>
 public sealed class CollectorTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -12,17 +14,46 @@ public sealed class CollectorTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Theory]
-    [InlineData("grpc", "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", "/opentelemetry.proto.collector.trace.v1.TraceService/Export")]
+    [InlineData(
+        "grpc",
+        "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+        "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+    )]
     [InlineData("http/protobuf", "/v1/metrics", "/v1/traces")]
-    public async Task Metrics_and_traces_reach_the_collector_that_the_variables_name(string protocol, string metrics, string traces)
+    public async Task Metrics_and_traces_reach_the_collector_that_the_variables_name(
+        string protocol,
+        string metrics,
+        string traces
+    )
     {
         await using var collector = await Collector.StartAsync(protocol == "grpc");
-        await using var process = Start(new() { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url, ["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol }, out var url);
-        await process.AnswersAsync($"{url}/v1/kv/default/k", HttpStatusCode.NotFound, TestContext.Current.CancellationToken); // traced
+        await using var process = Start(
+            new() { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url, ["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol },
+            out var url
+        );
+        await process.AnswersAsync(
+            $"{url}/v1/kv/default/k",
+            HttpStatusCode.NotFound,
+            TestContext.Current.CancellationToken
+        ); // traced
 
         string[] resource = ["shop-db", "team", "storage"];
-        Assert.Equal("ada", (await collector.ReceivesAsync(metrics, [.. resource, "graindb.range.loaded"], TestContext.Current.CancellationToken)).Tenant);
-        Assert.Equal("ada", (await collector.ReceivesAsync(traces, [.. resource, "/v1/kv/"], TestContext.Current.CancellationToken)).Tenant);
+        Assert.Equal(
+            "ada",
+            (
+                await collector.ReceivesAsync(
+                    metrics,
+                    [.. resource, "graindb.range.loaded"],
+                    TestContext.Current.CancellationToken
+                )
+            ).Tenant
+        );
+        Assert.Equal(
+            "ada",
+            (
+                await collector.ReceivesAsync(traces, [.. resource, "/v1/kv/"], TestContext.Current.CancellationToken)
+            ).Tenant
+        );
     }
 
     [Fact]
@@ -38,9 +69,18 @@ public sealed class CollectorTests : IDisposable
                 ["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] = other.Url,
                 ["OTEL_TRACES_SAMPLER"] = "always_off",
             },
-            out var url);
-        await process.AnswersAsync($"{url}/v1/kv/default/k", HttpStatusCode.NotFound, TestContext.Current.CancellationToken);
-        await collector.ReceivesAsync("/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", ["graindb.range.loaded"], TestContext.Current.CancellationToken);
+            out var url
+        );
+        await process.AnswersAsync(
+            $"{url}/v1/kv/default/k",
+            HttpStatusCode.NotFound,
+            TestContext.Current.CancellationToken
+        );
+        await collector.ReceivesAsync(
+            "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+            ["graindb.range.loaded"],
+            TestContext.Current.CancellationToken
+        );
         process.Terminate(); // it exports what is left before it ends
         await process.EndsWellAsync(TestContext.Current.CancellationToken);
         Assert.DoesNotContain(collector.Received, export => export.Path.Contains("trace", StringComparison.Ordinal));

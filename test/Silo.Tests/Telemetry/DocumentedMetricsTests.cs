@@ -7,28 +7,42 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Telemetry;
 
-/// <summary>An alert copied from the docs fires: every metric that a page names is one of <c>/metrics</c>, letter by letter.</summary>
+/// <summary>
+/// An alert copied from the docs fires: every metric that a page names is one of <c>/metrics</c>, letter by letter.
+/// </summary>
 [Collection(nameof(SharedReleaseData))]
 public sealed partial class DocumentedMetricsTests(ReleaseData data)
 {
     private const int MatchMilliseconds = 60_000;
 
     /// <summary>These have series only where ranges have readers. <c>RegionProcessTests</c> looks them up.</summary>
-    internal static IReadOnlyList<string> OfReaders { get; } = ["graindb_reader_lag_seconds", "graindb_reader_lag_records"];
+    internal static IReadOnlyList<string> OfReaders { get; } =
+    ["graindb_reader_lag_seconds", "graindb_reader_lag_records"];
 
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
     {
         RecordEach();
-        var exported = SampleNames().Matches((await data.ReadAsync("/metrics")).Body).Select(match => match.Value).ToHashSet(StringComparer.Ordinal);
+        var exported = SampleNames()
+            .Matches((await data.ReadAsync("/metrics")).Body)
+            .Select(match => match.Value)
+            .ToHashSet(StringComparer.Ordinal);
         Assert.Contains("graindb_range_loaded", exported);
 
         var docs = Path.Combine(Repository.Root, "docs");
-        var named = Directory.EnumerateFiles(docs, "*.md", SearchOption.AllDirectories)
-            .SelectMany(page => MetricNames().Matches(File.ReadAllText(page)).Select(match => (Page: Path.GetRelativePath(docs, page), Name: match.Value)))
-            .Distinct().ToList();
+        var named = Directory
+            .EnumerateFiles(docs, "*.md", SearchOption.AllDirectories)
+            .SelectMany(page =>
+                MetricNames()
+                    .Matches(File.ReadAllText(page))
+                    .Select(match => (Page: Path.GetRelativePath(docs, page), Name: match.Value))
+            )
+            .Distinct()
+            .ToList();
         Assert.NotEmpty(named);
-        var missing = named.Where(metric => !IsExported(metric.Name, exported) && !OfReaders.Contains(metric.Name)).ToList();
+        var missing = named
+            .Where(metric => !IsExported(metric.Name, exported) && !OfReaders.Contains(metric.Name))
+            .ToList();
         Assert.Empty(missing);
     }
 
@@ -40,24 +54,35 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
         RecordEach();
         var exported = SampleNames().Matches((await data.ReadAsync("/metrics")).Body).Select(match => match.Value);
 
-        var named = SeriesNames().Matches(File.ReadAllText(Path.Combine(Repository.Root, "deploy", "monitoring", file))).Select(match => match.Value).ToList();
+        var named = SeriesNames()
+            .Matches(File.ReadAllText(Path.Combine(Repository.Root, "deploy", "monitoring", file)))
+            .Select(match => match.Value)
+            .ToList();
         Assert.NotEmpty(named);
         Assert.Empty(named.Except(exported, StringComparer.Ordinal));
     }
 
-    /// <summary>A histogram is known by its name without <c>_bucket</c>; <c>graindb_wal_*</c> stands for all that begin so.</summary>
-    private static bool IsExported(string name, HashSet<string> exported) => name.EndsWith('*')
-        ? exported.Any(metric => metric.StartsWith(name[..^1], StringComparison.Ordinal))
-        : exported.Contains(name) || exported.Contains($"{name}_bucket");
+    /// <summary>
+    /// A histogram is known by its name without <c>_bucket</c>; <c>graindb_wal_*</c> stands for all that begin so.
+    /// </summary>
+    private static bool IsExported(string name, HashSet<string> exported) =>
+        name.EndsWith('*')
+            ? exported.Any(metric => metric.StartsWith(name[..^1], StringComparison.Ordinal))
+            : exported.Contains(name) || exported.Contains($"{name}_bucket");
 
     /// <summary>A counter appears with its first value. Most count what a test does not let happen.</summary>
     private static void RecordEach()
     {
-        var instruments = AppDomain.CurrentDomain.GetAssemblies()
+        var instruments = AppDomain
+            .CurrentDomain.GetAssemblies()
             .Where(assembly => assembly.GetName().Name is "GrainDb.Api" or "GrainDb.Engine" or "GrainDb.Grains")
             .SelectMany(assembly => assembly.GetTypes())
             .Where(type => !type.ContainsGenericParameters)
-            .SelectMany(type => type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly))
+            .SelectMany(type =>
+                type.GetFields(
+                    BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly
+                )
+            )
             .Where(field => field.FieldType.IsAssignableTo(typeof(Instrument)))
             .ToList();
         Assert.NotEmpty(instruments);
@@ -66,11 +91,23 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             RuntimeHelpers.RunClassConstructor(field.DeclaringType!.TypeHandle);
             switch (field.GetValue(null))
             {
-                case Counter<long> counter: counter.Add(0); break;
-                case Histogram<long> histogram: histogram.Record(0); break;
-                case Histogram<double> histogram: histogram.Record(0); break;
-                case UpDownCounter<long> counter: counter.Add(0); break;
-                case var other: Assert.Fail($"{field.DeclaringType}.{field.Name} is a {other?.GetType()}: record something in it here"); break;
+                case Counter<long> counter:
+                    counter.Add(0);
+                    break;
+                case Histogram<long> histogram:
+                    histogram.Record(0);
+                    break;
+                case Histogram<double> histogram:
+                    histogram.Record(0);
+                    break;
+                case UpDownCounter<long> counter:
+                    counter.Add(0);
+                    break;
+                case var other:
+                    Assert.Fail(
+                        $"{field.DeclaringType}.{field.Name} is a {other?.GetType()}: record something in it here"
+                    );
+                    break;
             }
         }
     }
@@ -81,6 +118,10 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     [GeneratedRegex(@"^(?:graindb|dotnet)_[a-z0-9_]+(?=[{ ])", RegexOptions.Multiline, MatchMilliseconds)]
     private static partial Regex SampleNames();
 
-    [GeneratedRegex(@"(?<![\w/.-])graindb(?!\.tar|\.yaml)[._][a-z0-9_.]*[a-z0-9](?:_\*)?", RegexOptions.None, MatchMilliseconds)]
+    [GeneratedRegex(
+        @"(?<![\w/.-])graindb(?!\.tar|\.yaml)[._][a-z0-9_.]*[a-z0-9](?:_\*)?",
+        RegexOptions.None,
+        MatchMilliseconds
+    )]
     private static partial Regex MetricNames();
 }

@@ -4,8 +4,8 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>
-/// A program that was compiled against the last release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set to the directory where that release
-/// was built, writes its listing anew.
+/// A program that was compiled against the last release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set
+/// to the directory where that release was built, writes its listing anew.
 /// </summary>
 public sealed class PublicCSharpTests
 {
@@ -20,8 +20,12 @@ public sealed class PublicCSharpTests
         var released = File.ReadAllLines(ListingPath());
         Assert.NotEmpty(released);
         var missing = released.Except(PublicCSharp.List(AppContext.BaseDirectory)).ToList();
-        Assert.True(missing.Count == 0, $"what {ReleaseData.Release} had and is missing today:\n{string.Join('\n', missing)}");
+        Assert.True(
+            missing.Count == 0,
+            $"what {ReleaseData.Release} had and is missing today:\n{string.Join('\n', missing)}"
+        );
     }
 
-    private static string ListingPath([CallerFilePath] string test = "") => Path.Combine(Path.GetDirectoryName(test)!, ReleaseData.Release + ".csharp.txt");
+    private static string ListingPath([CallerFilePath] string test = "") =>
+        Path.Combine(Path.GetDirectoryName(test)!, ReleaseData.Release + ".csharp.txt");
 }

@@ -12,8 +12,8 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>
-/// Today's server on a copy of the data that the last release wrote (<c>write-data.sh</c>). Its clock continues at the moment of writing, so that
-/// nothing of the data has expired, whenever the test runs.
+/// Today's server on a copy of the data that the last release wrote (<c>write-data.sh</c>). Its clock continues at the
+/// moment of writing, so that nothing of the data has expired, whenever the test runs.
 /// </summary>
 public sealed class ReleaseData : IAsyncLifetime
 {
@@ -37,15 +37,25 @@ public sealed class ReleaseData : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        await using (var archive = File.OpenRead(Path.Combine(AppContext.BaseDirectory, "Upgrades", $"{Release}.tar.gz")))
+        await using (
+            var archive = File.OpenRead(Path.Combine(AppContext.BaseDirectory, "Upgrades", $"{Release}.tar.gz"))
+        )
         await using (var content = new GZipStream(archive, CompressionMode.Decompress))
             await TarFile.ExtractToDirectoryAsync(content, _directory.Path, overwriteFiles: false);
-        Before = [.. File.ReadLines(_directory["answers.jsonl"]).Select(line => JsonSerializer.Deserialize<ReadAnswer>(line, JsonSerializerOptions.Web)!)];
-        var writtenAt = DateTimeOffset.Parse(await File.ReadAllTextAsync(_directory["written-at"]), CultureInfo.InvariantCulture);
+        Before =
+        [
+            .. File.ReadLines(_directory["answers.jsonl"])
+                .Select(line => JsonSerializer.Deserialize<ReadAnswer>(line, JsonSerializerOptions.Web)!),
+        ];
+        var writtenAt = DateTimeOffset.Parse(
+            await File.ReadAllTextAsync(_directory["written-at"]),
+            CultureInfo.InvariantCulture
+        );
 
         var warehouse = await Warehouse.StartAsync();
         Client.BaseAddress = new Uri($"http://127.0.0.1:{TestPorts.Take()}");
-        Client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s"); // first requests wait for elections, and for transactions that were cut off
+        // First requests wait for elections, and for transactions that were cut off.
+        Client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
         var settings = new Dictionary<string, string?>
         {
             ["GrainDb:LogLevel"] = "Warning",
@@ -57,9 +67,21 @@ public sealed class ReleaseData : IAsyncLifetime
         };
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         var options = ServerOptionsReader.Read(
-            configuration, new Dictionary<string, string> { ["Data"] = _directory["data"], ["Http"] = Client.BaseAddress.AbsoluteUri.TrimEnd('/') });
+            configuration,
+            new Dictionary<string, string>
+            {
+                ["Data"] = _directory["data"],
+                ["Http"] = Client.BaseAddress.AbsoluteUri.TrimEnd('/'),
+            }
+        );
         var ready = new ReadyLines(options is EmbeddedOptions embedded ? embedded.Nodes : 1);
-        _server = new Server(options, configuration, ready, TextWriter.Synchronized(_log), new ContinuedTime(writtenAt));
+        _server = new Server(
+            options,
+            configuration,
+            ready,
+            TextWriter.Synchronized(_log),
+            new ContinuedTime(writtenAt)
+        );
         _running = Task.Run(() => _server.RunAsync(_shutdown));
         if (await Task.WhenAny(ready.All, _running) == _running)
             throw new InvalidOperationException($"the server ended with {await _running}: {_log}");
@@ -86,21 +108,43 @@ public sealed class ReleaseData : IAsyncLifetime
 
     internal async Task<ReadAnswer> ReadAsync(string path)
     {
-        using var response = await Client.GetAsync(new Uri(path, UriKind.Relative), TestContext.Current.CancellationToken);
-        return new ReadAnswer(path, (int)response.StatusCode, response.Headers.ETag?.ToString(), await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
+        using var response = await Client.GetAsync(
+            new Uri(path, UriKind.Relative),
+            TestContext.Current.CancellationToken
+        );
+        return new ReadAnswer(
+            path,
+            (int)response.StatusCode,
+            response.Headers.ETag?.ToString(),
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+        );
     }
 
     /// <summary>Sends a request that must succeed; the result is its answer, which is JSON or nothing.</summary>
-    internal async Task<JsonElement> SendAsync(HttpMethod method, string path, string body, string mediaType = "application/json", params (string Name, string Value)[] headers)
+    internal async Task<JsonElement> SendAsync(
+        HttpMethod method,
+        string path,
+        string body,
+        string mediaType = "application/json",
+        params (string Name, string Value)[] headers
+    )
     {
-        using var request = new HttpRequestMessage(method, new Uri(path, UriKind.Relative)) { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body)) };
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType); // to the letter: a repeated request is known by it
+        using var request = new HttpRequestMessage(method, new Uri(path, UriKind.Relative))
+        {
+            Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body)),
+        };
+        // To the letter: a repeated request is known by it.
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType);
         foreach (var (name, value) in headers)
             request.Headers.Add(name, value);
         using var response = await Client.SendAsync(request, TestContext.Current.CancellationToken);
         var answer = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.True(response.IsSuccessStatusCode, $"{method} {path}: {answer}");
-        LastHeaders = response.Headers.ToDictionary(header => header.Key, header => string.Join(',', header.Value), StringComparer.OrdinalIgnoreCase);
+        LastHeaders = response.Headers.ToDictionary(
+            header => header.Key,
+            header => string.Join(',', header.Value),
+            StringComparer.OrdinalIgnoreCase
+        );
         return answer.Length == 0 ? default : JsonDocument.Parse(answer).RootElement;
     }
 

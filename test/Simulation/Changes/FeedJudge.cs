@@ -8,7 +8,9 @@ using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Changes;
 
-/// <summary>Compares what a feed gave with what is there: every committed version up to its position once, and nothing else.</summary>
+/// <summary>
+/// Compares what a feed gave with what is there: every committed version up to its position once, and nothing else.
+/// </summary>
 internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, RangeReplica> replicas)
 {
     public IEnumerable<string> Judge(FeedReader reader)
@@ -31,7 +33,12 @@ internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, R
     }
 
     /// <summary>Takes what is right out of what was given.</summary>
-    private static IEnumerable<string> Compare(string key, IEnumerable<MvccVersion> chain, Timestamp completeUpTo, Dictionary<(string Key, Timestamp Version), RangeChange> given)
+    private static IEnumerable<string> Compare(
+        string key,
+        IEnumerable<MvccVersion> chain,
+        Timestamp completeUpTo,
+        Dictionary<(string Key, Timestamp Version), RangeChange> given
+    )
     {
         var live = Timestamp.Zero;
         foreach (var version in chain)
@@ -39,9 +46,16 @@ internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, R
             if (!given.Remove((key, version.Timestamp), out var change))
             {
                 if (version.Timestamp <= completeUpTo)
-                    yield return $"feed: {key} at {version.Timestamp} was never given, and everything up to {completeUpTo} was";
+                    yield return $"feed: {key} at {version.Timestamp} was never given, "
+                        + $"and everything up to {completeUpTo} was";
             }
-            else if (change.Deleted != version.IsTombstone || change.Previous != live || !change.Value.Span.SequenceEqual(version.IsTombstone ? default : StoredValue.Read(version.Value).Value.Span))
+            else if (
+                change.Deleted != version.IsTombstone
+                || change.Previous != live
+                || !change.Value.Span.SequenceEqual(
+                    version.IsTombstone ? default : StoredValue.Read(version.Value).Value.Span
+                )
+            )
             {
                 yield return $"feed: {key} at {version.Timestamp} was given as {change}, which is not what was written";
             }

@@ -9,8 +9,9 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Changes;
 
 /// <summary>
-/// Reads everything that changes in all ranges of the clients' keys, from the beginning, and notes what it is given. Now and then it begins again behind an earlier position, as one does
-/// that was lost: what comes again has the same position, by which it is known.
+/// Reads everything that changes in all ranges of the clients' keys, from the beginning, and notes what it is given.
+/// Now and then it begins again behind an earlier position, as one does that was lost: what comes again has the same
+/// position, by which it is known.
 /// </summary>
 internal sealed class FeedReader
 {
@@ -52,7 +53,9 @@ internal sealed class FeedReader
             RangeChange? last = null;
             for (var rounds = 1 + _random.Next(60); rounds > 0 && map == _map; rounds--)
             {
-                await Task.WhenAll(Enumerable.Range(0, map.All.Count).Select(source => AskAsync(merger, source, map.All[source])));
+                await Task.WhenAll(
+                    Enumerable.Range(0, map.All.Count).Select(source => AskAsync(merger, source, map.All[source]))
+                );
                 foreach (var (position, change) in merger.Take(1 + _random.Next(40), ChangeLimits.MaxBytesPerAnswer))
                 {
                     Note(position, change, last);
@@ -70,7 +73,10 @@ internal sealed class FeedReader
     private async Task AskAsync(ChangeMerger merger, int source, MappedRange asked)
     {
         var range = asked.Range;
-        var node = range.Director.Placed is { } placed && _random.Next(8) != 0 ? placed : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+        var node =
+            range.Director.Placed is { } placed && _random.Next(8) != 0
+                ? placed
+                : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
         var request = new RangeChanges
         {
             After = merger.FrontierOf(source),
@@ -83,11 +89,13 @@ internal sealed class FeedReader
             _process,
             node.Name,
             _cluster.World.Trace.IsOn ? $"changes of {range.Descriptor.Id} after {request.After}" : "",
-            async () => node.LeadersOf(range) is [.., var leader]
-                ? await leader.ChangesAsync(request, CancellationToken.None)
-                : RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
+            async () =>
+                node.LeadersOf(range) is [.., var leader]
+                    ? await leader.ChangesAsync(request, CancellationToken.None)
+                    : RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
             Patience,
-            mayRepeat: false);
+            mayRepeat: false
+        );
         if (answer is { Failure: null })
             merger.Add(source, answer);
         else if (answer is { Failure.Code: ErrorCode.RangeMoved })
@@ -96,11 +104,19 @@ internal sealed class FeedReader
 
     private void Note(FeedPosition position, RangeChange change, RangeChange? last)
     {
-        if (last is { } before && (change.Version, 0).CompareTo((before.Version, before.Key.Span.SequenceCompareTo(change.Key.Span))) <= 0)
+        if (
+            last is { } before
+            && (change.Version, 0).CompareTo((before.Version, before.Key.Span.SequenceCompareTo(change.Key.Span))) <= 0
+        )
             _cluster.World.Fail($"feed: {Describe(change)} comes behind {Describe(before)}");
-        if (!_given.TryAdd(position, change) && _given[position] is var again && (again.Version != change.Version || !again.Key.Span.SequenceEqual(change.Key.Span)))
+        if (
+            !_given.TryAdd(position, change)
+            && _given[position] is var again
+            && (again.Version != change.Version || !again.Key.Span.SequenceEqual(change.Key.Span))
+        )
             _cluster.World.Fail($"feed: {position} was {Describe(again)}, and is {Describe(change)}");
     }
 
-    private static string Describe(RangeChange change) => $"{System.Text.Encoding.UTF8.GetString(change.Key.Span)} at {change.Version}";
+    private static string Describe(RangeChange change) =>
+        $"{System.Text.Encoding.UTF8.GetString(change.Key.Span)} at {change.Version}";
 }

@@ -11,9 +11,10 @@ using GrainDb.Simulation.Cluster;
 namespace GrainDb.Simulation.Checks;
 
 /// <summary>
-/// What must hold at every moment, looked at after every event of the node that it is about: what one replica applied every other one
-/// applies too, at the same LSN (committed is final); one leader per epoch; no record of an epoch above the promise; closed time never goes back; replicas that applied equally
-/// far hold the same; what is known to be decided has no intents any more; what is settled is carried out everywhere.
+/// What must hold at every moment, looked at after every event of the node that it is about: what one replica applied
+/// every other one applies too, at the same LSN (committed is final); one leader per epoch; no record of an epoch above
+/// the promise; closed time never goes back; replicas that applied equally far hold the same; what is known to be
+/// decided has no intents any more; what is settled is carried out everywhere.
 /// </summary>
 internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange range)
 {
@@ -28,7 +29,8 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
 
     private readonly record struct Applied(Epoch Epoch, Timestamp Timestamp, byte Type, int Hash, string Who)
     {
-        public bool IsSame(Applied other) => (Epoch, Timestamp, Type, Hash) == (other.Epoch, other.Timestamp, other.Type, other.Hash);
+        public bool IsSame(Applied other) =>
+            (Epoch, Timestamp, Type, Hash) == (other.Epoch, other.Timestamp, other.Type, other.Hash);
     }
 
     private sealed class Progress
@@ -63,7 +65,10 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
             if (replica.Replica.AppliedLsn != progress.Applied)
                 OnApplied(node, replica, progress);
             if (replica.Replica.Log.LastEpoch > replica.Replica.Promise.PromisedEpoch)
-                cluster.World.Fail($"{node.Name} has a record of epoch {replica.Replica.Log.LastEpoch}, and promised no more than {replica.Replica.Promise.PromisedEpoch}");
+                cluster.World.Fail(
+                    $"{node.Name} has a record of epoch {replica.Replica.Log.LastEpoch}, "
+                        + $"and promised no more than {replica.Replica.Promise.PromisedEpoch}"
+                );
             var closed = replica.Applier.Closed;
             if (closed < progress.Closed)
                 cluster.World.Fail($"closed time goes back on {node.Name}: {progress.Closed}, then {closed}");
@@ -86,7 +91,12 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
                 Compare(node, record);
         }
 
-        if (replica.Transactions.Prepared.ByAge.FirstOrDefault(prepared => replica.Transactions.Decisions.Find(prepared.Id) is not null) is { } orphan)
+        if (
+            replica.Transactions.Prepared.ByAge.FirstOrDefault(prepared =>
+                replica.Transactions.Decisions.Find(prepared.Id) is not null
+            ) is
+            { } orphan
+        )
             cluster.World.Fail($"{node.Name} holds intents of transaction {orphan.Id}, and knows what became of it");
         if (replica.IsLoaded && ++_changes % StateEvery == 0)
             CompareState(node, replica);
@@ -96,8 +106,14 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
     public void CompareState(SimulatedNode node, RangeReplica replica)
     {
         var state = State(replica);
-        if (!_states.TryAdd(replica.AppliedLsn.Value, (state, node.Name)) && _states[replica.AppliedLsn.Value] is var (other, who) && other != state)
-            cluster.World.Fail($"{who} and {node.Name} have both applied {replica.AppliedLsn}, and hold\n  {other}\n  {state}");
+        if (
+            !_states.TryAdd(replica.AppliedLsn.Value, (state, node.Name))
+            && _states[replica.AppliedLsn.Value] is var (other, who)
+            && other != state
+        )
+            cluster.World.Fail(
+                $"{who} and {node.Name} have both applied {replica.AppliedLsn}, and hold\n  {other}\n  {state}"
+            );
     }
 
     private string State(RangeReplica replica)
@@ -107,14 +123,19 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
         foreach (var key in cluster.Keys)
         {
             var bytes = Encoding.Latin1.GetBytes(key);
-            if (!range.First.Contains(bytes) || (replica.Bound is { } bound && bytes.AsSpan().SequenceCompareTo(bound.End.Span) >= 0))
+            if (
+                !range.First.Contains(bytes)
+                || (replica.Bound is { } bound && bytes.AsSpan().SequenceCompareTo(bound.End.Span) >= 0)
+            )
                 continue; // what left stays for a while, in some replicas longer than in others
             versions.Clear();
             replica.Store.History(bytes, int.MaxValue, versions);
             if (versions.Count > 0)
                 text.Append(key).Append(':');
             foreach (var version in versions)
-                text.Append(version.Timestamp).Append(version.IsTombstone ? "-" : Encoding.Latin1.GetString(version.Value.Span)).Append(' ');
+                text.Append(version.Timestamp)
+                    .Append(version.IsTombstone ? "-" : Encoding.Latin1.GetString(version.Value.Span))
+                    .Append(' ');
         }
 
         foreach (var block in replica.Transactions.Capture().Blocks(int.MaxValue))
@@ -127,7 +148,11 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
         var hash = new HashCode();
         hash.AddBytes(record.Payload.Span);
         var applied = new Applied(record.Epoch, record.Timestamp, record.Type, hash.ToHashCode(), node.Name);
-        if (!_applied.TryAdd(record.Lsn.Value, applied) && _applied[record.Lsn.Value] is var before && !before.IsSame(applied))
+        if (
+            !_applied.TryAdd(record.Lsn.Value, applied)
+            && _applied[record.Lsn.Value] is var before
+            && !before.IsSame(applied)
+        )
             cluster.World.Fail($"two records were applied as {record.Lsn}: {before}, then {applied}");
         if (cluster.Settled.OnApplied(range.Descriptor.Id, record) is { } early)
             cluster.World.Fail(early);

@@ -11,8 +11,9 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Clients;
 
 /// <summary>
-/// Reads with a bound on staleness, at readers and voters in any region. The history checks each value against its snapshot. This class checks the staleness in each answer:
-/// the snapshot has every write of the range that was acknowledged longer ago than that.
+/// Reads with a bound on staleness, at readers and voters in any region. The history checks each value against its
+/// snapshot. This class checks the staleness in each answer: the snapshot has every write of the range that was
+/// acknowledged longer ago than that.
 /// </summary>
 internal sealed class BoundedClient
 {
@@ -41,11 +42,24 @@ internal sealed class BoundedClient
     public IEnumerable<string> Judge(IReadOnlyList<Operation> history)
     {
         // Nothing is promised about real time while clocks are further apart than the nodes were told.
-        var writes = history.Where(operation => operation is { Kind: OperationKind.Put, Outcome: OperationOutcome.Ok } && !_cluster.Profile.IsBeyondOffset).ToList();
+        var writes = history
+            .Where(operation =>
+                operation is { Kind: OperationKind.Put, Outcome: OperationOutcome.Ok }
+                && !_cluster.Profile.IsBeyondOffset
+            )
+            .ToList();
         foreach (var (read, range, until) in _promises)
         {
-            if (writes.Find(write => write.Returned < until && write.Version > read.ReadAt && range.Contains(Encoding.UTF8.GetBytes(write.Key))) is { } missed)
-                yield return $"staleness: {read} promised all writes until {new TimeSpan(until).TotalSeconds:F6}, and its snapshot {read.ReadAt} lacks {missed}";
+            if (
+                writes.Find(write =>
+                    write.Returned < until
+                    && write.Version > read.ReadAt
+                    && range.Contains(Encoding.UTF8.GetBytes(write.Key))
+                ) is
+                { } missed
+            )
+                yield return $"staleness: {read} promised all writes until {new TimeSpan(until).TotalSeconds:F6}, "
+                    + $"and its snapshot {read.ReadAt} lacks {missed}";
         }
     }
 
@@ -57,7 +71,11 @@ internal sealed class BoundedClient
             await Task.Delay(_random.Next(30) * TimeSpan.FromMilliseconds(1), clock);
             var key = _cluster.Areas[_random.Next(_cluster.Areas.Count)].Key(_random.Next(_cluster.Profile.Keys));
             var range = _cluster.RangeOf(key);
-            List<ReplicaDescriptor> replicas = [.. _cluster.Readers!.Of(range), .. range.Director.Serving?.Configuration.Voters.Take(1) ?? []];
+            List<ReplicaDescriptor> replicas =
+            [
+                .. _cluster.Readers!.Of(range),
+                .. range.Director.Serving?.Configuration.Voters.Take(1) ?? [],
+            ];
             if (replicas.Count > 0)
                 _process.Start(() => ReadAsync(key, range, replicas[_random.Next(replicas.Count)]));
         }
@@ -66,15 +84,39 @@ internal sealed class BoundedClient
     private async Task ReadAsync(string key, SimulatedRange range, ReplicaDescriptor replica)
     {
         var bound = TimeSpan.FromMilliseconds(BoundsMs[_random.Next(BoundsMs.Length)]);
-        var operation = _cluster.History.Invoke(new Operation { Client = _process.Name, Key = key, Kind = OperationKind.Read, IsStaleRead = true, Invoked = _cluster.World.Now });
-        var request = new RangeRead(Encoding.UTF8.GetBytes(key), AsOf: default, range.Descriptor.Generation) { Consistency = new(ReadLevel.Bounded, bound, Seen: default, LocalOnly: true) };
+        var operation = _cluster.History.Invoke(
+            new Operation
+            {
+                Client = _process.Name,
+                Key = key,
+                Kind = OperationKind.Read,
+                IsStaleRead = true,
+                Invoked = _cluster.World.Now,
+            }
+        );
+        var request = new RangeRead(Encoding.UTF8.GetBytes(key), AsOf: default, range.Descriptor.Generation)
+        {
+            Consistency = new(ReadLevel.Bounded, bound, Seen: default, LocalOnly: true),
+        };
         var (servedAt, known) = (0L, range.Descriptor);
-        if (await _cluster.Network.CallAsync(_process, replica.Node, $"{operation}", Serve, Patience, mayRepeat: false) is not { Failure: null } result)
+        if (
+            await _cluster.Network.CallAsync(_process, replica.Node, $"{operation}", Serve, Patience, mayRepeat: false)
+            is not { Failure: null } result
+        )
             return;
         if (!(result.Staleness <= bound))
             _cluster.World.Fail($"{operation} allowed a staleness of {bound}, and got one of {result.Staleness}");
-        var seen = result.Found ? new SeenState(Encoding.UTF8.GetString(result.Value.Span), result.Version) : SeenState.Absent;
-        operation = operation with { Outcome = OperationOutcome.Ok, Seen = seen, ReadAt = result.ReadTimestamp, AnsweredBy = replica.Node, Returned = _cluster.World.Now };
+        var seen = result.Found
+            ? new SeenState(Encoding.UTF8.GetString(result.Value.Span), result.Version)
+            : SeenState.Absent;
+        operation = operation with
+        {
+            Outcome = OperationOutcome.Ok,
+            Seen = seen,
+            ReadAt = result.ReadTimestamp,
+            AnsweredBy = replica.Node,
+            Returned = _cluster.World.Now,
+        };
         _cluster.History.Return(operation);
         _promises.Add((operation, known, servedAt - result.Staleness.GetValueOrDefault().Ticks));
         AtReaders += result.ServedBy!.Role == ReplicaRole.Reader ? 1 : 0;
@@ -82,7 +124,10 @@ internal sealed class BoundedClient
         ValueTask<ReadResult> Serve()
         {
             var node = _cluster.Node(replica.Node);
-            if (node.Find(replica.Id) is not { } acceptor || node.Map.Find(range.Descriptor.Id)?.Descriptor is not { } descriptor)
+            if (
+                node.Find(replica.Id) is not { } acceptor
+                || node.Map.Find(range.Descriptor.Id)?.Descriptor is not { } descriptor
+            )
                 return new(ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here")));
             (servedAt, known) = (_cluster.World.Now, descriptor with { Readers = [.. _cluster.Readers!.Of(range)] });
             return new(new FollowerReader(acceptor, known, range.Partitioning, node.Name, "local").Read(request));

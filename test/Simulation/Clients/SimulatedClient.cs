@@ -13,8 +13,9 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Clients;
 
 /// <summary>
-/// One client of single keys: an operation, its answer, a pause, the next one. It routes as a node does: to where the leader was seen
-/// last, elsewhere when that is not it, and it sends again what certainly did not happen. Most writes have an id, and are also repeated without an answer.
+/// One client of single keys: an operation, its answer, a pause, the next one. It routes as a node does: to where the
+/// leader was seen last, elsewhere when that is not it, and it sends again what certainly did not happen. Most writes
+/// have an id, and are also repeated without an answer.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -23,7 +24,9 @@ internal sealed class SimulatedClient
     private static readonly TimeSpan LatestRepetition = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(30);
 
-    private static readonly WriteResult NoAnswer = WriteResult.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer"));
+    private static readonly WriteResult NoAnswer = WriteResult.Failed(
+        Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer")
+    );
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
@@ -71,51 +74,79 @@ internal sealed class SimulatedClient
         IsDone = true;
     }
 
-    private Task ReadAsync(string key) => _random.Next(4) switch
-    {
-        0 => ReadAsync(key, atLeader: true, asOf: Snapshot()),
-        1 => ReadAsync(key, atLeader: false, asOf: _random.Next(2) == 0 ? Snapshot() : default),
-        _ => ReadAsync(key, atLeader: true, asOf: default),
-    };
+    private Task ReadAsync(string key) =>
+        _random.Next(4) switch
+        {
+            0 => ReadAsync(key, atLeader: true, asOf: Snapshot()),
+            1 => ReadAsync(key, atLeader: false, asOf: _random.Next(2) == 0 ? Snapshot() : default),
+            _ => ReadAsync(key, atLeader: true, asOf: default),
+        };
 
-    private Task WriteAsync(string key) => _random.Next(10) switch
-    {
-        < 5 => WriteAsync(key, OperationKind.Put, default),
-        < 8 => WriteAsync(key, OperationKind.Put, Swap(key)),
-        8 => WriteAsync(key, OperationKind.Put, new WriteCondition(ConditionKind.NotExists, default)),
-        _ when _cluster.Profile.HasTransactions => RepeatedWriteAsync(key),
-        _ => WriteAsync(key, OperationKind.Delete, _random.Next(2) == 0 ? Swap(key) : default),
-    };
+    private Task WriteAsync(string key) =>
+        _random.Next(10) switch
+        {
+            < 5 => WriteAsync(key, OperationKind.Put, default),
+            < 8 => WriteAsync(key, OperationKind.Put, Swap(key)),
+            8 => WriteAsync(key, OperationKind.Put, new WriteCondition(ConditionKind.NotExists, default)),
+            _ when _cluster.Profile.HasTransactions => RepeatedWriteAsync(key),
+            _ => WriteAsync(key, OperationKind.Delete, _random.Next(2) == 0 ? Swap(key) : default),
+        };
 
     private WriteCondition Swap(string key) =>
-        _seen.TryGetValue(key, out var seen) && !seen.IsAbsent ? new(ConditionKind.VersionEquals, seen.Version) : new(ConditionKind.NotExists, default);
+        _seen.TryGetValue(key, out var seen) && !seen.IsAbsent
+            ? new(ConditionKind.VersionEquals, seen.Version)
+            : new(ConditionKind.NotExists, default);
 
     /// <summary>A snapshot that was read before, to be read again.</summary>
     private Timestamp Snapshot() => _snapshots.Count == 0 ? default : _snapshots[_random.Next(_snapshots.Count)];
 
     private async Task WriteAsync(string key, OperationKind kind, WriteCondition condition)
     {
-        var value = kind != OperationKind.Put ? null
+        var value =
+            kind != OperationKind.Put ? null
             : _cluster.Profile.HasTransactions ? _cluster.Recorder.NextValue()
             : string.Create(CultureInfo.InvariantCulture, $"{_process.Name}-{++_values}");
-        var operation = _cluster.History.Invoke(new Operation { Client = _process.Name, Key = key, Kind = kind, Condition = condition, Value = value, Invoked = _cluster.World.Now });
+        var operation = _cluster.History.Invoke(
+            new Operation
+            {
+                Client = _process.Name,
+                Key = key,
+                Kind = kind,
+                Condition = condition,
+                Value = value,
+                Invoked = _cluster.World.Now,
+            }
+        );
         var write = new KeyWrite(
             Encoding.UTF8.GetBytes(key),
             kind == OperationKind.Put ? WriteKind.Put : WriteKind.Delete,
             value is null ? default(ReadOnlyMemory<byte>) : Encoding.UTF8.GetBytes(value),
             "",
             condition,
-            null);
-        var request = new RangeWrite([write], Generation: 0) { Level = _random.Next(10) == 0 ? WriteLevel.All : WriteLevel.Quorum, Patience = TimeSpan.FromMilliseconds(300) };
+            null
+        );
+        var request = new RangeWrite([write], Generation: 0)
+        {
+            Level = _random.Next(10) == 0 ? WriteLevel.All : WriteLevel.Quorum,
+            Patience = TimeSpan.FromMilliseconds(300),
+        };
         var attempts = new WriteAttempts(_random.Next(4) == 0 ? WriteId.None : NewId(), HasKey: false);
         for (var attempt = 1; ; attempt++)
         {
             var (range, descriptor) = _map.At(write.Key.Span);
             var node = Route(range, attempt);
-            var sent = request with { Generation = descriptor.Generation, Id = attempts.Id, IsRepetition = attempts.IsRepetition };
-            var answer = !sent.Id.IsNone && _random.Next(12) == 0
-                ? await GiveUpAsync(sent, range, node, $"{operation} given up")
-                : await CallAsync(range, node, $"{operation}{(sent.IsRepetition ? " again" : "")}", leader => leader.WriteAsync(sent));
+            var sent = request with
+            {
+                Generation = descriptor.Generation,
+                Id = attempts.Id,
+                IsRepetition = attempts.IsRepetition,
+            };
+            var answer =
+                !sent.Id.IsNone && _random.Next(12) == 0
+                    ? await GiveUpAsync(sent, range, node, $"{operation} given up")
+                    : await CallAsync(range, node, $"{operation}{(sent.IsRepetition ? " again" : "")}", leader =>
+                        leader.WriteAsync(sent)
+                    );
             _answered[range] = answer is { Failure: null } ? node : null;
             LookAgain(answer?.Failure);
             if (attempts.Settle(answer ?? NoAnswer, out attempts) is not { } result)
@@ -131,13 +162,28 @@ internal sealed class SimulatedClient
                 case null:
                     _session = Timestamp.Later(_session, result.Version);
                     _seen[key] = kind == OperationKind.Put ? new(value, result.Version) : SeenState.Absent;
-                    Return(operation with { Outcome = OperationOutcome.Ok, Version = result.Version, Existed = result.Existed, AnsweredBy = node.Name });
+                    Return(
+                        operation with
+                        {
+                            Outcome = OperationOutcome.Ok,
+                            Version = result.Version,
+                            Existed = result.Existed,
+                            AnsweredBy = node.Name,
+                        }
+                    );
                     if (kind == OperationKind.Put && !sent.Id.IsNone && _random.Next(6) == 0)
                         _process.Start(() => RepeatLaterAsync(sent with { IsRepetition = true }, result.Version));
                     return;
                 case { Code: ErrorCode.VersionMismatch } mismatch:
                     _seen[key] = new(null, mismatch.CurrentVersion);
-                    Return(operation with { Outcome = OperationOutcome.Mismatch, Seen = new(null, mismatch.CurrentVersion), AnsweredBy = node.Name });
+                    Return(
+                        operation with
+                        {
+                            Outcome = OperationOutcome.Mismatch,
+                            Seen = new(null, mismatch.CurrentVersion),
+                            AnsweredBy = node.Name,
+                        }
+                    );
                     return;
                 case { Outcome: Outcome.Unknown }:
                     return;
@@ -160,17 +206,24 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// Gives an attempt up, as a node does when its leader is silent. Either it arrives at once, and only its answer is missed. Or it lies in a socket for a while,
-    /// and then reaches whoever leads, perhaps after its repetition.
+    /// Gives an attempt up, as a node does when its leader is silent. Either it arrives at once, and only its answer is
+    /// missed. Or it lies in a socket for a while, and then reaches whoever leads, perhaps after its repetition.
     /// </summary>
-    private async Task<WriteResult?> GiveUpAsync(RangeWrite request, SimulatedRange range, SimulatedNode node, string what)
+    private async Task<WriteResult?> GiveUpAsync(
+        RangeWrite request,
+        SimulatedRange range,
+        SimulatedNode node,
+        string what
+    )
     {
         var isLate = _random.Next(2) == 0;
         _process.Start(async () =>
         {
             if (isLate)
                 await Task.Delay(LatestRepetition * Math.Pow(_random.NextDouble(), 3), _clock);
-            await CallAsync(range, isLate ? Route(range, attempt: 2) : node, what, leader => leader.WriteAsync(request));
+            await CallAsync(range, isLate ? Route(range, attempt: 2) : node, what, leader =>
+                leader.WriteAsync(request)
+            );
         });
         await Task.Delay(Patience * Math.Pow(_random.NextDouble(), 3), _clock);
         return null;
@@ -180,18 +233,44 @@ internal sealed class SimulatedClient
     private async Task RepeatedWriteAsync(string key)
     {
         var value = _cluster.Recorder.NextValue();
-        var operation = _cluster.History.Invoke(new Operation { Client = _process.Name, Key = key, Kind = OperationKind.Put, Value = value, Invoked = _cluster.World.Now });
-        var write = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(value), "", default, null);
+        var operation = _cluster.History.Invoke(
+            new Operation
+            {
+                Client = _process.Name,
+                Key = key,
+                Kind = OperationKind.Put,
+                Value = value,
+                Invoked = _cluster.World.Now,
+            }
+        );
+        var write = new KeyWrite(
+            Encoding.UTF8.GetBytes(key),
+            WriteKind.Put,
+            Encoding.UTF8.GetBytes(value),
+            "",
+            default,
+            null
+        );
         var request = new RangeWrite([write], Generation: 0) { Idempotency = _cluster.Recorder.NewStamp() };
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             var (range, descriptor) = _map.At(write.Key.Span);
             var node = Route(range, attempt);
-            var result = await CallAsync(range, node, $"{operation} once", leader => leader.WriteAsync(request with { Generation = descriptor.Generation }));
+            var result = await CallAsync(range, node, $"{operation} once", leader =>
+                leader.WriteAsync(request with { Generation = descriptor.Generation })
+            );
             LookAgain(result?.Failure);
             if (result is { Failure: null })
             {
-                Return(operation with { Outcome = OperationOutcome.Ok, Version = result.Version, Existed = result.Existed, AnsweredBy = node.Name });
+                Return(
+                    operation with
+                    {
+                        Outcome = OperationOutcome.Ok,
+                        Version = result.Version,
+                        Existed = result.Existed,
+                        AnsweredBy = node.Name,
+                    }
+                );
                 if (_cluster.Profile.HasSplits)
                     _process.Start(() => RepeatLaterAsync(request, result.Version));
                 return;
@@ -201,7 +280,10 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>Sends a request that was carried out again after a while, when its key may be in another range or its leader has only a checkpoint, until it is answered.</summary>
+    /// <summary>
+    /// Sends a request that was carried out again after a while, when its key may be in another range or its leader has
+    /// only a checkpoint, until it is answered.
+    /// </summary>
     private async Task RepeatLaterAsync(RangeWrite request, Timestamp written)
     {
         WriteResult? result;
@@ -209,21 +291,40 @@ internal sealed class SimulatedClient
         {
             await Task.Delay(LatestRepetition * _random.NextDouble(), _clock);
             var (range, descriptor) = _map.At(request.Writes[0].Key.Span);
-            result = await CallAsync(range, Route(range, attempt: 1), "repetition", leader => leader.WriteAsync(request with { Generation = descriptor.Generation }));
+            result = await CallAsync(range, Route(range, attempt: 1), "repetition", leader =>
+                leader.WriteAsync(request with { Generation = descriptor.Generation })
+            );
             LookAgain(result?.Failure);
-        }
-        while (result is not ({ Failure: null } or { IsIdUnusable: true }) && !IsDone);
+        } while (result is not ({ Failure: null } or { IsIdUnusable: true }) && !IsDone);
         if (result is { Failure: null } && result.Version != written)
-            _cluster.World.Fail($"a request that was carried out at {written} was carried out again at {result.Version}");
+            _cluster.World.Fail(
+                $"a request that was carried out at {written} was carried out again at {result.Version}"
+            );
     }
 
     private async Task ReadAsync(string key, bool atLeader, Timestamp asOf)
     {
         var isStale = !atLeader || !asOf.IsZero;
-        var operation = _cluster.History.Invoke(new Operation { Client = _process.Name, Key = key, Kind = OperationKind.Read, IsStaleRead = isStale, Invoked = _cluster.World.Now });
+        var operation = _cluster.History.Invoke(
+            new Operation
+            {
+                Client = _process.Name,
+                Key = key,
+                Kind = OperationKind.Read,
+                IsStaleRead = isStale,
+                Invoked = _cluster.World.Now,
+            }
+        );
         var read = new RangeRead(Encoding.UTF8.GetBytes(key), asOf, Generation: 0)
         {
-            Consistency = atLeader ? default : new ReadConsistency(_random.Next(2) == 0 ? ReadLevel.Session : ReadLevel.Eventual, default, _session, LocalOnly: true),
+            Consistency = atLeader
+                ? default
+                : new ReadConsistency(
+                    _random.Next(2) == 0 ? ReadLevel.Session : ReadLevel.Eventual,
+                    default,
+                    _session,
+                    LocalOnly: true
+                ),
         };
         for (var attempt = 1; ; attempt++)
         {
@@ -232,20 +333,44 @@ internal sealed class SimulatedClient
             var node = atLeader ? Route(range, attempt) : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
             var result = atLeader
                 ? await CallAsync(range, node, $"{operation}", leader => leader.ReadAsync(request))
-                : await _cluster.Network.CallAsync(_process, node.Name, $"{operation}", () => new ValueTask<ReadResult>(ReadAtFollower(range, node, request)), Patience, mayRepeat: false);
+                : await _cluster.Network.CallAsync(
+                    _process,
+                    node.Name,
+                    $"{operation}",
+                    () => new ValueTask<ReadResult>(ReadAtFollower(range, node, request)),
+                    Patience,
+                    mayRepeat: false
+                );
             if (atLeader)
                 _answered[range] = result is { Failure: null } ? node : null;
             LookAgain(result?.Failure);
             if (result is { Failure: null })
             {
-                var seen = result.Found ? new SeenState(Encoding.UTF8.GetString(result.Value.Span), result.Version) : SeenState.Absent;
-                if (request.Consistency.Level == ReadLevel.Session && !atLeader && asOf.IsZero && result.ReadTimestamp < _session)
-                    _cluster.World.Fail($"a session that has seen {_session} was served at {result.ReadTimestamp}: {operation}");
+                var seen = result.Found
+                    ? new SeenState(Encoding.UTF8.GetString(result.Value.Span), result.Version)
+                    : SeenState.Absent;
+                if (
+                    request.Consistency.Level == ReadLevel.Session
+                    && !atLeader
+                    && asOf.IsZero
+                    && result.ReadTimestamp < _session
+                )
+                    _cluster.World.Fail(
+                        $"a session that has seen {_session} was served at {result.ReadTimestamp}: {operation}"
+                    );
                 if (!isStale)
                     _seen[key] = seen;
                 _session = Timestamp.Later(_session, result.Version);
                 _snapshots.Add(result.ReadTimestamp);
-                Return(operation with { Outcome = OperationOutcome.Ok, Seen = seen, ReadAt = result.ReadTimestamp, AnsweredBy = node.Name });
+                Return(
+                    operation with
+                    {
+                        Outcome = OperationOutcome.Ok,
+                        Seen = seen,
+                        ReadAt = result.ReadTimestamp,
+                        AnsweredBy = node.Name,
+                    }
+                );
                 return;
             }
 
@@ -261,7 +386,9 @@ internal sealed class SimulatedClient
             ? new FollowerReader(replica, descriptor, KeyspacePartitioning.Range, node.Name, "local").Read(request)
             : ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here"));
 
-    /// <summary>After a refusal that may come from an old view of the ranges it takes a newer one, sooner or later.</summary>
+    /// <summary>
+    /// After a refusal that may come from an old view of the ranges it takes a newer one, sooner or later.
+    /// </summary>
     private void LookAgain(Failure? failure)
     {
         if (failure is { Code: ErrorCode.RangeMoved } && _map != _cluster.Catalog.Map && _random.Next(3) != 0)
@@ -271,23 +398,51 @@ internal sealed class SimulatedClient
     /// <summary>Where it was answered last; then where a leader was placed; then anywhere.</summary>
     private SimulatedNode Route(SimulatedRange range, int attempt)
     {
-        if (attempt == 1 && _staysWhereAnswered && _answered.GetValueOrDefault(range) is { } last && _random.Next(8) != 0)
+        if (
+            attempt == 1
+            && _staysWhereAnswered
+            && _answered.GetValueOrDefault(range) is { } last
+            && _random.Next(8) != 0
+        )
             return last;
-        return attempt <= 3 && range.Director.Placed is { } placed && _random.Next(8) != 0 ? placed : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+        return attempt <= 3 && range.Director.Placed is { } placed && _random.Next(8) != 0
+            ? placed
+            : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
     }
 
-    private Task<TResult?> CallAsync<TResult>(SimulatedRange range, SimulatedNode node, string what, Func<RangeLeader, ValueTask<TResult>> call)
+    private Task<TResult?> CallAsync<TResult>(
+        SimulatedRange range,
+        SimulatedNode node,
+        string what,
+        Func<RangeLeader, ValueTask<TResult>> call
+    )
         where TResult : class =>
-        _cluster.Network.CallAsync(_process, node.Name, _cluster.World.Trace.IsOn ? what : "", () => AtLeader(range, node, call), Patience, mayRepeat: false);
+        _cluster.Network.CallAsync(
+            _process,
+            node.Name,
+            _cluster.World.Trace.IsOn ? what : "",
+            () => AtLeader(range, node, call),
+            Patience,
+            mayRepeat: false
+        );
 
     /// <summary>The activation that a request meets on a node; where there are two, either.</summary>
-    private ValueTask<TResult> AtLeader<TResult>(SimulatedRange range, SimulatedNode node, Func<RangeLeader, ValueTask<TResult>> call)
+    private ValueTask<TResult> AtLeader<TResult>(
+        SimulatedRange range,
+        SimulatedNode node,
+        Func<RangeLeader, ValueTask<TResult>> call
+    )
     {
         var leaders = node.LeadersOf(range);
         if (leaders.Count > 0)
             return call(leaders[_random.Next(leaders.Count)]);
         var failure = Failure.NotApplied(ErrorCode.Unavailable, "no leader here");
-        return new((TResult)(object)(typeof(TResult) == typeof(WriteResult) ? WriteResult.Failed(failure) : ReadResult.Failed(failure)));
+        return new(
+            (TResult)
+                (object)(
+                    typeof(TResult) == typeof(WriteResult) ? WriteResult.Failed(failure) : ReadResult.Failed(failure)
+                )
+        );
     }
 
     private void Return(Operation operation)

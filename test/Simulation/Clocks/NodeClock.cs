@@ -3,8 +3,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Clocks;
 
 /// <summary>
-/// A node's clocks as a program on it sees them. The monotonic one runs a little too fast or too slow; the wall clock is wrong by an
-/// offset that may jump. Timers follow the monotonic clock and are late.
+/// A node's clocks as a program on it sees them. The monotonic one runs a little too fast or too slow; the wall clock
+/// is wrong by an offset that may jump. Timers follow the monotonic clock and are late.
 /// </summary>
 internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Random random) : TimeProvider
 {
@@ -53,8 +53,7 @@ internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Ra
             return ValueTask.CompletedTask;
         }
 
-        private void Arm(TimeSpan dueTime, TimeSpan period, int settings) =>
-            clock.Schedule(dueTime, () =>
+        private void Arm(TimeSpan dueTime, TimeSpan period, int settings) => clock.Schedule(dueTime, () =>
             {
                 if (settings != _settings)
                     return;

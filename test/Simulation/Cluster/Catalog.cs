@@ -9,15 +9,21 @@ namespace GrainDb.Simulation.Cluster;
 /// <param name="Key">The first key of the new range.</param>
 /// <param name="Right">The new range.</param>
 /// <param name="Voters">The new range's voters.</param>
-internal sealed record SplitNote(SimulatedRange Old, long Generation, byte[] Key, SimulatedRange Right, RangeConfiguration Voters)
+internal sealed record SplitNote(
+    SimulatedRange Old,
+    long Generation,
+    byte[] Key,
+    SimulatedRange Right,
+    RangeConfiguration Voters
+)
 {
     /// <summary>Whether the catalog has changed the descriptors.</summary>
     public bool IsMade { get; set; }
 }
 
 /// <summary>
-/// Which ranges there are; in the product this is the meta range. It follows what the ranges decided. Nodes and clients hear of its changes late, and in any
-/// order with everything else.
+/// Which ranges there are; in the product this is the meta range. It follows what the ranges decided. Nodes and clients
+/// hear of its changes late, and in any order with everything else.
 /// </summary>
 internal sealed class Catalog
 {
@@ -77,14 +83,24 @@ internal sealed class Catalog
         Publish();
     }
 
-    /// <summary>Somebody saw that a range is split: its record is committed. Changes both descriptors in one step. Repetitions do nothing.</summary>
+    /// <summary>
+    /// Somebody saw that a range is split: its record is committed. Changes both descriptors in one step. Repetitions
+    /// do nothing.
+    /// </summary>
     public void OnSplit(SimulatedRange range, RangeBound bound)
     {
         if (range.Descriptor.Generation >= bound.Generation)
             return;
-        if (PlannedFor(range) is not { } note || note.Generation != bound.Generation || !bound.End.Span.SequenceEqual(note.Key))
+        if (
+            PlannedFor(range) is not { } note
+            || note.Generation != bound.Generation
+            || !bound.End.Span.SequenceEqual(note.Key)
+        )
         {
-            _cluster.World.Fail($"range {range.Descriptor.Id} ends at {Convert.ToHexString(bound.End.Span)} with generation {bound.Generation}, and nobody had noted that");
+            _cluster.World.Fail(
+                $"range {range.Descriptor.Id} ends at {Convert.ToHexString(bound.End.Span)} with "
+                    + $"generation {bound.Generation}, and nobody had noted that"
+            );
             return;
         }
 
@@ -114,8 +130,17 @@ internal sealed class Catalog
         }
     }
 
-    private RangeMap Draw() => new(
-        (Map?.Version ?? 0) + 1,
-        [.. _ranges.Select(range => new MappedRange(range, range.Descriptor)).OrderBy(one => one.Descriptor.Start, Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)))],
-        [.. _notes.Select(note => note.Right.Descriptor.Id)]);
+    private RangeMap Draw() =>
+        new(
+            (Map?.Version ?? 0) + 1,
+            [
+                .. _ranges
+                    .Select(range => new MappedRange(range, range.Descriptor))
+                    .OrderBy(
+                        one => one.Descriptor.Start,
+                        Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right))
+                    ),
+            ],
+            [.. _notes.Select(note => note.Right.Descriptor.Id)]
+        );
 }

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// Places leaders as Orleans does: somewhere, on what it believes to be alive, again when it believes that there is none, and sometimes twice.
-/// Replaces voters that are lost, and moves the range to its target. It never decides anything that safety depends on.
+/// Places leaders as Orleans does: somewhere, on what it believes to be alive, again when it believes that there is
+/// none, and sometimes twice. Replaces voters that are lost, and moves the range to its target. It never decides
+/// anything that safety depends on.
 /// </summary>
 internal sealed class Director
 {
@@ -41,23 +42,35 @@ internal sealed class Director
     public IReadOnlyList<string>? Target { get; set; }
 
     /// <summary>Whether the range is led, and is where it should be.</summary>
-    public bool HasArrived => Serving is { } leader && (Target is null || leader.Configuration.Voters.Select(voter => voter.Node).ToHashSet().SetEquals(Target));
+    public bool HasArrived =>
+        Serving is { } leader
+        && (Target is null || leader.Configuration.Voters.Select(voter => voter.Node).ToHashSet().SetEquals(Target));
 
-    /// <summary>The leader that serves, as somebody who sees everything would say; null when none or several do.</summary>
+    /// <summary>
+    /// The leader that serves, as somebody who sees everything would say; null when none or several do.
+    /// </summary>
     public RangeLeader? Serving
     {
         get
         {
-            var serving = _cluster.Nodes.Where(node => node.IsUp).SelectMany(node => node.LeadersOf(_range)).Where(leader => leader is { IsStopped: false, HasLease: true }).ToList();
+            var serving = _cluster
+                .Nodes.Where(node => node.IsUp)
+                .SelectMany(node => node.LeadersOf(_range))
+                .Where(leader => leader is { IsStopped: false, HasLease: true })
+                .ToList();
             return serving.Count == 1 ? serving[0] : null;
         }
     }
 
     /// <summary>Whether every voter has its data.</summary>
     public bool IsEveryVoterSound =>
-        Serving is { Configuration: { IsJoint: false } configuration } leader && !_isChanging
-        && configuration.Voters.All(voter => _cluster.Node(voter.Node) is { IsUp: true, FailNextSync: false } node
-            && node.Find(voter.Id) is { IsRecovering: false, Replica.BrokenReason: null } && (leader.Candidate.Node == voter.Node || leader.IsCaughtUp(voter.Id)));
+        Serving is { Configuration: { IsJoint: false } configuration } leader
+        && !_isChanging
+        && configuration.Voters.All(voter =>
+            _cluster.Node(voter.Node) is { IsUp: true, FailNextSync: false } node
+            && node.Find(voter.Id) is { IsRecovering: false, Replica.BrokenReason: null }
+            && (leader.Candidate.Node == voter.Node || leader.IsCaughtUp(voter.Id))
+        );
 
     /// <summary>Places a leader, beside those that there are.</summary>
     public void Place(string? preferred = null)
@@ -89,7 +102,8 @@ internal sealed class Director
     /// <summary>Moves one voter from some nodes to another one.</summary>
     /// <returns>Whether it began.</returns>
     public bool MoveAway(IReadOnlyCollection<string> from) =>
-        Serving?.Configuration.Voters.FirstOrDefault(voter => from.Contains(voter.Node)) is { } leaving && Replace(leaving.Id, from) is not null;
+        Serving?.Configuration.Voters.FirstOrDefault(voter => from.Contains(voter.Node)) is { } leaving
+        && Replace(leaving.Id, from) is not null;
 
     /// <summary>Replaces one voter by a new replica, on a node that has none where there is one.</summary>
     /// <param name="lost">The voter; null for any.</param>
@@ -101,8 +115,15 @@ internal sealed class Director
             return null;
         var voters = leader.Configuration.Voters;
         var leaving = lost is { } id ? voters.First(voter => voter.Id == id) : voters[_random.Next(voters.Length)];
-        var spare = _cluster.Nodes.Where(node => node.IsUp && !voters.Any(voter => voter.Node == node.Name) && except?.Contains(node.Name) != true).ToList();
-        var target = spare.Count > 0 ? spare[_random.Next(spare.Count)] : lost is null ? null : _cluster.Node(leaving.Node);
+        var spare = _cluster
+            .Nodes.Where(node =>
+                node.IsUp && !voters.Any(voter => voter.Node == node.Name) && except?.Contains(node.Name) != true
+            )
+            .ToList();
+        var target =
+            spare.Count > 0 ? spare[_random.Next(spare.Count)]
+            : lost is null ? null
+            : _cluster.Node(leaving.Node);
         if (target is not { IsUp: true })
             return null;
         Change(leader, [.. voters.Where(voter => voter != leaving), NewReplica(target)]);
@@ -116,7 +137,9 @@ internal sealed class Director
             Change(leader, leader.Configuration.Voters);
     }
 
-    /// <summary>Replicas that are no voters any more delete themselves once the change is committed, not earlier.</summary>
+    /// <summary>
+    /// Replicas that are no voters any more delete themselves once the change is committed, not earlier.
+    /// </summary>
     private void Change(RangeLeader leader, ReplicaDescriptor[] voters)
     {
         _isChanging = true;
@@ -129,14 +152,21 @@ internal sealed class Director
         node.Process!.Start(async () =>
         {
             var failure = await leader.ChangeMembershipAsync(voters, Patience);
-            _cluster.Trace(node, failure is null ? $"has changed the voters to {to}" : $"has not changed the voters to {to}: {failure.Detail}");
+            _cluster.Trace(
+                node,
+                failure is null
+                    ? $"has changed the voters to {to}"
+                    : $"has not changed the voters to {to}: {failure.Detail}"
+            );
             _cluster.World.Schedule(TimeSpan.Zero, owner: null, () =>
             {
                 _isChanging &= changing != _changes;
                 if (failure is not null)
                     return;
                 foreach (var leaving in before.Except(voters))
-                    _cluster.World.Schedule(LatestRemoval * _random.NextDouble(), owner: null, () => _cluster.Node(leaving.Node).Remove(leaving.Id));
+                    _cluster.World.Schedule(LatestRemoval * _random.NextDouble(), owner: null, () =>
+                        _cluster.Node(leaving.Node).Remove(leaving.Id)
+                    );
             });
         });
     }
@@ -146,7 +176,10 @@ internal sealed class Director
         _cluster.World.Schedule(TimeSpan.FromMilliseconds(20 + _random.Next(80)), owner: null, Look);
         foreach (var node in _cluster.Nodes.Where(node => node.IsUp && _random.Next(4) == 0))
             node.Process!.Run(() => node.Use(_range));
-        _looksElsewhere = Serving is { } serving && Placed is not null && serving.Candidate.Node != Placed.Name ? _looksElsewhere + 1 : 0;
+        _looksElsewhere =
+            Serving is { } serving && Placed is not null && serving.Candidate.Node != Placed.Name
+                ? _looksElsewhere + 1
+                : 0;
         if (_looksElsewhere > LooksElsewhere)
             Placed = _cluster.Node(Serving!.Candidate.Node); // as nodes tell whoever asks them
         else if (Placed is not { IsUp: true } placed || placed.LeadersOf(_range).Count == 0)
@@ -161,19 +194,39 @@ internal sealed class Director
             MoveOn(leader, target);
     }
 
-    /// <summary>Makes the next step that <see cref="VoterSteps"/> wants. A leader that should leave hands the range to a voter that stays.</summary>
+    /// <summary>
+    /// Makes the next step that <see cref="VoterSteps"/> wants. A leader that should leave hands the range to a voter
+    /// that stays.
+    /// </summary>
     private void MoveOn(RangeLeader leader, IReadOnlyList<string> target)
     {
         var voters = leader.Configuration.Voters.ToDictionary(voter => voter.Node);
-        if (VoterSteps.Next([.. voters.Keys], leader.Candidate.Node, target, name => _cluster.Node(name).IsUp, CanTakeOver) is { } wanted)
-            Change(leader, [.. wanted.Select(name => voters.GetValueOrDefault(name) ?? NewReplica(_cluster.Node(name)))]);
-        else if (!target.Contains(leader.Candidate.Node) && Placed?.Name == leader.Candidate.Node && target.FirstOrDefault(CanTakeOver) is { } next)
+        if (
+            VoterSteps.Next(
+                [.. voters.Keys],
+                leader.Candidate.Node,
+                target,
+                name => _cluster.Node(name).IsUp,
+                CanTakeOver
+            ) is
+            { } wanted
+        )
+            Change(
+                leader,
+                [.. wanted.Select(name => voters.GetValueOrDefault(name) ?? NewReplica(_cluster.Node(name)))]
+            );
+        else if (
+            !target.Contains(leader.Candidate.Node)
+            && Placed?.Name == leader.Candidate.Node
+            && target.FirstOrDefault(CanTakeOver) is { } next
+        )
             Transfer(next);
         else
             return;
         _cluster.Rebalancer!.OnStep(this);
 
-        bool CanTakeOver(string name) => _cluster.Node(name).IsUp && voters.TryGetValue(name, out var voter) && leader.IsCaughtUp(voter.Id);
+        bool CanTakeOver(string name) =>
+            _cluster.Node(name).IsUp && voters.TryGetValue(name, out var voter) && leader.IsCaughtUp(voter.Id);
     }
 
     private ReplicaDescriptor NewReplica(SimulatedNode node)
@@ -186,13 +239,21 @@ internal sealed class Director
     }
 
     private bool HasOnlyReader(SimulatedNode node) =>
-        _cluster.Readers is not null && node.NewestOf(_range) is { } replica && !replica.Configuration.Contains(replica.Id);
+        _cluster.Readers is not null
+        && node.NewestOf(_range) is { } replica
+        && !replica.Configuration.Contains(replica.Id);
 
     /// <summary>Most of the other replicas have not heard of a leader for long.</summary>
     private bool AreFollowersSilent()
     {
         var bound = _cluster.Profile.Replication.LeaseDuration * 2;
-        var others = _cluster.Nodes.Where(node => node != Placed && node.IsUp && !HasOnlyReader(node)).Select(node => node.NewestOf(_range)).OfType<Engine.Replication.ReplicaAcceptor>().ToList();
-        return others.Count > 0 && 2 * others.Count(replica => replica.SilentFor > bound) > others.Count && _random.Next(10) == 0;
+        var others = _cluster
+            .Nodes.Where(node => node != Placed && node.IsUp && !HasOnlyReader(node))
+            .Select(node => node.NewestOf(_range))
+            .OfType<Engine.Replication.ReplicaAcceptor>()
+            .ToList();
+        return others.Count > 0
+            && 2 * others.Count(replica => replica.SilentFor > bound) > others.Count
+            && _random.Next(10) == 0;
     }
 }

@@ -6,8 +6,8 @@ using GrainDb.Simulation.Transactions;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// What one run is made of. Most of it is drawn from the seed: each run gets another mixture of troubles, some of them none at all,
-/// so that no kind of trouble always hides behind another ("swarm testing", Groce et al., 2012).
+/// What one run is made of. Most of it is drawn from the seed: each run gets another mixture of troubles, some of them
+/// none at all, so that no kind of trouble always hides behind another ("swarm testing", Groce et al., 2012).
 /// </summary>
 internal sealed record Profile
 {
@@ -73,7 +73,9 @@ internal sealed record Profile
     /// <summary>Average time between two joins, drains or changes of weight; zero for none.</summary>
     public TimeSpan MoveInterval { get; init; }
 
-    /// <summary>How long a message takes from one region to another, beside its usual delay; zero if all nodes are in one.</summary>
+    /// <summary>
+    /// How long a message takes from one region to another, beside its usual delay; zero if all nodes are in one.
+    /// </summary>
     public TimeSpan RegionDelay { get; init; }
 
     public bool HasRegions => RegionDelay > TimeSpan.Zero;
@@ -91,28 +93,31 @@ internal sealed record Profile
 
     public ReplicationOptions Replication { get; init; } = Fast;
 
-    /// <summary>Whether clocks may be further apart than the nodes were told: then real-time order is not promised.</summary>
+    /// <summary>
+    /// Whether clocks may be further apart than the nodes were told: then real-time order is not promised.
+    /// </summary>
     public bool IsBeyondOffset { get; init; }
 
     /// <summary>Whether it takes so long that ranges may have forgotten transactions in the end.</summary>
     public bool OutlivesMemory => Duration > TransactionLimits.MaxDuration;
 
     /// <summary>The ratios of the defaults, shortened, so that a short run sees many leaders.</summary>
-    private static ReplicationOptions Fast => new()
-    {
-        LeaseDuration = TimeSpan.FromMilliseconds(400),
-        HeartbeatInterval = TimeSpan.FromMilliseconds(80),
-        DriftMargin = TimeSpan.FromMilliseconds(40),
-        ClosedLag = TimeSpan.FromMilliseconds(60),
-        CampaignTimeout = TimeSpan.FromSeconds(3),
-        ConfirmTimeout = TimeSpan.FromMilliseconds(500),
-        DrainTimeout = TimeSpan.FromMilliseconds(500),
-        RetryPause = TimeSpan.FromMilliseconds(40),
-        FillPatience = TimeSpan.FromSeconds(1),
-        MaxAppendBytes = 4096,
-        MaxWindowBytes = 16 << 10,
-        MaxUnappliedBytes = 8 << 10,
-    };
+    private static ReplicationOptions Fast =>
+        new()
+        {
+            LeaseDuration = TimeSpan.FromMilliseconds(400),
+            HeartbeatInterval = TimeSpan.FromMilliseconds(80),
+            DriftMargin = TimeSpan.FromMilliseconds(40),
+            ClosedLag = TimeSpan.FromMilliseconds(60),
+            CampaignTimeout = TimeSpan.FromSeconds(3),
+            ConfirmTimeout = TimeSpan.FromMilliseconds(500),
+            DrainTimeout = TimeSpan.FromMilliseconds(500),
+            RetryPause = TimeSpan.FromMilliseconds(40),
+            FillPatience = TimeSpan.FromSeconds(1),
+            MaxAppendBytes = 4096,
+            MaxWindowBytes = 16 << 10,
+            MaxUnappliedBytes = 8 << 10,
+        };
 
     /// <summary>Draws a run's mixture.</summary>
     /// <param name="random">The seed's.</param>
@@ -120,7 +125,10 @@ internal sealed record Profile
     public static Profile Draw(Random random, RunOptions options)
     {
         if (options.Regions)
-            return InRegions(Draw(random, options with { Regions = false, Script = Script.None, Moves = false }), random);
+            return InRegions(
+                Draw(random, options with { Regions = false, Script = Script.None, Moves = false }),
+                random
+            );
         switch (options.Script ?? AnyScript(random, options))
         {
             case Script.None:
@@ -136,7 +144,8 @@ internal sealed record Profile
         }
 
         var focus = random.Next(Focuses.Length + 1);
-        var troubles = focus < Focuses.Length ? Among(Focuses[focus], random) : Among(Enum.GetValues<Trouble>(), random);
+        var troubles =
+            focus < Focuses.Length ? Among(Focuses[focus], random) : Among(Enum.GetValues<Trouble>(), random);
         var voters = random.Next(5) == 0 ? 5 : 3;
         var profile = new Profile
         {
@@ -172,22 +181,30 @@ internal sealed record Profile
         if (options.WantsSplits(random))
             profile = WithSplits(profile, random);
         return options.WantsMoves(random)
-            ? profile with { Nodes = Math.Max(profile.Nodes, voters + 1 + random.Next(2)), MoveInterval = TimeSpan.FromMilliseconds(300 + random.Next(1500)) }
+            ? profile with
+            {
+                Nodes = Math.Max(profile.Nodes, voters + 1 + random.Next(2)),
+                MoveInterval = TimeSpan.FromMilliseconds(300 + random.Next(1500)),
+            }
             : profile;
     }
 
     /// <summary>
-    /// The same with ranges that are split, and more keys, so that there is something to divide. Where there are more nodes, all voters of a range may leave the nodes of those that were to
-    /// fill a new one.
+    /// The same with ranges that are split, and more keys, so that there is something to divide. Where there are more
+    /// nodes, all voters of a range may leave the nodes of those that were to fill a new one.
     /// </summary>
-    private static Profile WithSplits(Profile profile, Random random) => profile with
-    {
-        Nodes = random.Next(3) == 0 ? profile.Voters * 2 : profile.Nodes,
-        Keys = profile.Keys + 2,
-        SplitInterval = TimeSpan.FromMilliseconds(200 + random.Next(1500)),
-    };
+    private static Profile WithSplits(Profile profile, Random random) =>
+        profile with
+        {
+            Nodes = random.Next(3) == 0 ? profile.Voters * 2 : profile.Nodes,
+            Keys = profile.Keys + 2,
+            SplitInterval = TimeSpan.FromMilliseconds(200 + random.Next(1500)),
+        };
 
-    /// <summary>The same on three regions of three nodes. In some runs each range begins with one voter: then no disk loses what it has synced.</summary>
+    /// <summary>
+    /// The same on three regions of three nodes. In some runs each range begins with one voter: then no disk loses what
+    /// it has synced.
+    /// </summary>
     private static Profile InRegions(Profile profile, Random random)
     {
         var isSingle = random.Next(5) == 0 && !profile.HasSplits;
@@ -197,7 +214,11 @@ internal sealed record Profile
             Voters = isSingle ? 1 : 3,
             Ranges = Math.Max(profile.Ranges, 2),
             RegionDelay = TimeSpan.FromMilliseconds(5 + random.Next(36)),
-            Troubles = profile.Troubles.Where(trouble => !isSingle || trouble.Key is not (Trouble.BitFlip or Trouble.LoseHardStates or Trouble.Wipe)).ToDictionary(),
+            Troubles = profile
+                .Troubles.Where(trouble =>
+                    !isSingle || trouble.Key is not (Trouble.BitFlip or Trouble.LoseHardStates or Trouble.Wipe)
+                )
+                .ToDictionary(),
         };
     }
 
@@ -221,14 +242,18 @@ internal sealed record Profile
             Clients = random.Next(3),
             TransactionClients = 2 + random.Next(4),
             Feeds = random.Next(2),
-            Workloads = random.Next(2) == 0 ? Enum.GetValues<Workload>() : [(Workload)random.Next(Enum.GetValues<Workload>().Length)],
+            Workloads =
+                random.Next(2) == 0
+                    ? Enum.GetValues<Workload>()
+                    : [(Workload)random.Next(Enum.GetValues<Workload>().Length)],
             IsBeyondOffset = isBeyondOffset,
             WallOffset = isBeyondOffset ? MaxClockOffset * 3 : profile.WallOffset,
         };
     }
 
     /// <summary>
-    /// Two data ranges on three nodes each, of which those of one share none with the other; so nothing but a transaction's own requests brings the clock of one to the other.
+    /// Two data ranges on three nodes each, of which those of one share none with the other; so nothing but a
+    /// transaction's own requests brings the clock of one to the other.
     /// </summary>
     private static Profile ClocksApart(Random random)
     {
@@ -253,49 +278,70 @@ internal sealed record Profile
     }
 
     /// <summary>Three nodes and one range, which is split when the clients say so.</summary>
-    private static Profile GivenUp(Random random) => new()
-    {
-        Script = Script.GivenUp,
-        Nodes = 3,
-        Clients = 1,
-        TransactionClients = 1 + random.Next(2),
-        Duration = TimeSpan.FromSeconds(20),
-        Working = TimeSpan.FromSeconds(12),
-        Replication = Fast,
-    };
+    private static Profile GivenUp(Random random) =>
+        new()
+        {
+            Script = Script.GivenUp,
+            Nodes = 3,
+            Clients = 1,
+            TransactionClients = 1 + random.Next(2),
+            Duration = TimeSpan.FromSeconds(20),
+            Working = TimeSpan.FromSeconds(12),
+            Replication = Fast,
+        };
 
     /// <summary>The places of a range's first voters among the nodes.</summary>
     public IEnumerable<int> VotersOf(SimulatedRange range) =>
-        HasRegions ? RegionLayout.VotersOf(range.Number).Take(Voters) : Enumerable.Range(Script == Script.ClocksApart ? range.Number * Voters : range.Number, Voters);
+        HasRegions
+            ? RegionLayout.VotersOf(range.Number).Take(Voters)
+            : Enumerable.Range(Script == Script.ClocksApart ? range.Number * Voters : range.Number, Voters);
 
     /// <summary>How wrong a node's wall clock is at first.</summary>
     /// <param name="node">Its place among the nodes.</param>
     /// <param name="random">The node's.</param>
-    public TimeSpan WallOffsetOf(int node, Random random) => WallOffset * (Script == Script.ClocksApart ? (node < Voters ? 1 : -1) : (2 * random.NextDouble()) - 1);
+    public TimeSpan WallOffsetOf(int node, Random random) =>
+        WallOffset * (Script == Script.ClocksApart ? (node < Voters ? 1 : -1) : (2 * random.NextDouble()) - 1);
 
-    /// <summary>Long enough for a decision to be aborted by others; or, in a third, to be forgotten: deadline and retry window.</summary>
-    private static Profile LateDecisions(Random random) => WithTransactions(new Profile { Script = Script.LateDecision, Nodes = 3, Keys = 2, Replication = Fast }, random) with
-    {
-        Duration = random.Next(3) > 0
-            ? TimeSpan.FromSeconds(25)
-            : TransactionLimits.MaxDuration + TransactionLimits.PrepareTimeout + TransactionLimits.RetryWindow + TimeSpan.FromSeconds(20),
-        IsBeyondOffset = false,
-        WallOffset = TimeSpan.Zero,
-        Ranges = 2,
-    };
+    /// <summary>
+    /// Long enough for a decision to be aborted by others; or, in a third, to be forgotten: deadline and retry window.
+    /// </summary>
+    private static Profile LateDecisions(Random random) =>
+        WithTransactions(
+            new Profile
+            {
+                Script = Script.LateDecision,
+                Nodes = 3,
+                Keys = 2,
+                Replication = Fast,
+            },
+            random
+        ) with
+        {
+            Duration =
+                random.Next(3) > 0
+                    ? TimeSpan.FromSeconds(25)
+                    : TransactionLimits.MaxDuration
+                        + TransactionLimits.PrepareTimeout
+                        + TransactionLimits.RetryWindow
+                        + TimeSpan.FromSeconds(20),
+            IsBeyondOffset = false,
+            WallOffset = TimeSpan.Zero,
+            Ranges = 2,
+        };
 
     /// <summary>Three voters on a good network: everything that goes wrong is in the script.</summary>
-    private static Profile Scripted(Script script, Random random) => new()
-    {
-        Script = script,
-        Nodes = script == Script.OldVoters ? 4 : 3,
-        Clients = 4,
-        Keys = 1 + random.Next(2),
-        ReadShare = script == Script.Transfers ? 0.9 : 0.5,
-        ThinkTime = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 3 : 15),
-        WallOffset = random.Next(2) == 0 ? MaxClockOffset / 2 : TimeSpan.Zero,
-        Replication = Fast with { MaxAppendBytes = script == Script.SourceMovesOn ? 4096 : 100 },
-    };
+    private static Profile Scripted(Script script, Random random) =>
+        new()
+        {
+            Script = script,
+            Nodes = script == Script.OldVoters ? 4 : 3,
+            Clients = 4,
+            Keys = 1 + random.Next(2),
+            ReadShare = script == Script.Transfers ? 0.9 : 0.5,
+            ThinkTime = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 3 : 15),
+            WallOffset = random.Next(2) == 0 ? MaxClockOffset / 2 : TimeSpan.Zero,
+            Replication = Fast with { MaxAppendBytes = script == Script.SourceMovesOn ? 4096 : 100 },
+        };
 
     /// <summary>Kinds of trouble that are worth having together, beside the mixture of all.</summary>
     private static readonly Trouble[][] Focuses =

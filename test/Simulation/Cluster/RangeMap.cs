@@ -10,11 +10,14 @@ namespace GrainDb.Simulation.Cluster;
 /// <param name="Descriptor">Its descriptor at that moment.</param>
 internal readonly record struct MappedRange(SimulatedRange Range, RangeDescriptor Descriptor);
 
-/// <summary>The ranges of the clients' keys as the catalog had them at one moment. Nodes and clients may have an older one.</summary>
+/// <summary>
+/// The ranges of the clients' keys as the catalog had them at one moment. Nodes and clients may have an older one.
+/// </summary>
 /// <param name="version">Grows with every change.</param>
 /// <param name="all">The ranges in the order of their keys, without a gap.</param>
 /// <param name="unfinished">Ranges that were split off, or are to be, and are not led yet.</param>
-internal sealed class RangeMap(int version, IReadOnlyList<MappedRange> all, IReadOnlyCollection<RangeId> unfinished) : IKeyspaceRoutes
+internal sealed class RangeMap(int version, IReadOnlyList<MappedRange> all, IReadOnlyCollection<RangeId> unfinished)
+    : IKeyspaceRoutes
 {
     public int Version => version;
 

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// Gives each range a reader in every region without a voter, and replaces readers that are lost. Its lists stand for the rows of the meta range: leaders hear of them
-/// late, also leaders that were deposed. Nodes save their commit hints now and then.
+/// Gives each range a reader in every region without a voter, and replaces readers that are lost. Its lists stand for
+/// the rows of the meta range: leaders hear of them late, also leaders that were deposed. Nodes save their commit hints
+/// now and then.
 /// </summary>
 internal sealed class ReaderKeeper
 {
@@ -27,12 +28,18 @@ internal sealed class ReaderKeeper
     public IReadOnlyList<ReplicaDescriptor> Of(SimulatedRange range) => _readers.GetValueOrDefault(range) ?? [];
 
     /// <summary>The reader on a node that is to get a voter; null if there is none.</summary>
-    public ReplicaDescriptor? Promote(SimulatedRange range, SimulatedNode node) => Of(range).FirstOrDefault(reader => reader.Node == node.Name && _promoted.Add(reader.Id));
+    public ReplicaDescriptor? Promote(SimulatedRange range, SimulatedNode node) =>
+        Of(range).FirstOrDefault(reader => reader.Node == node.Name && _promoted.Add(reader.Id));
 
     /// <summary>Whether every region has a replica, and every reader has applied all that the leader has.</summary>
-    public bool AreResting(SimulatedRange range, RangeLeader leader) => !Lacking(range, leader).Any()
-        && Of(range).All(reader => _cluster.Node(reader.Node).Find(reader.Id) is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } replica }
-            && replica.AppliedLsn == leader.Replica.AppliedLsn);
+    public bool AreResting(SimulatedRange range, RangeLeader leader) =>
+        !Lacking(range, leader).Any()
+        && Of(range)
+            .All(reader =>
+                _cluster.Node(reader.Node).Find(reader.Id)
+                    is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } replica }
+                && replica.AppliedLsn == leader.Replica.AppliedLsn
+            );
 
     private void Look()
     {
@@ -70,7 +77,9 @@ internal sealed class ReaderKeeper
 
         foreach (var region in Lacking(range, leader).ToList())
         {
-            var node = _cluster.Nodes.ElementAt((region * RegionLayout.NodesPerRegion) + _random.Next(RegionLayout.NodesPerRegion));
+            var node = _cluster.Nodes.ElementAt(
+                (region * RegionLayout.NodesPerRegion) + _random.Next(RegionLayout.NodesPerRegion)
+            );
             readers.Add(new ReplicaDescriptor(node.Name, _cluster.NewId()));
             _cluster.Trace(node, $"gets a reader of range {range.Descriptor.Id}");
             node.Plan(range, readers[^1].Id, RangeConfiguration.Unknown);
@@ -78,5 +87,11 @@ internal sealed class ReaderKeeper
     }
 
     private IEnumerable<int> Lacking(SimulatedRange range, RangeLeader leader) =>
-        Enumerable.Range(0, RegionLayout.Regions).Except(leader.Configuration.Voters.Concat(Of(range)).Select(replica => RegionLayout.RegionOf(replica.Node)!.Value));
+        Enumerable
+            .Range(0, RegionLayout.Regions)
+            .Except(
+                leader
+                    .Configuration.Voters.Concat(Of(range))
+                    .Select(replica => RegionLayout.RegionOf(replica.Node)!.Value)
+            );
 }

@@ -3,7 +3,10 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Cluster;
 
-/// <summary>Carries scripts out again and again while things break, with the first range. Waiting is in virtual time, so a step happens exactly when its condition comes true.</summary>
+/// <summary>
+/// Carries scripts out again and again while things break, with the first range. Waiting is in virtual time, so a step
+/// happens exactly when its condition comes true.
+/// </summary>
 internal sealed class ScriptRunner
 {
     private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(100);
@@ -42,16 +45,18 @@ internal sealed class ScriptRunner
             if (!await UntilAsync(() => _director.Serving is not null && _director.IsEveryVoterSound))
                 continue;
             await DelayAsync(_random.Next(200));
-            await (_cluster.Profile.Script switch
-            {
-                Script.StaleLease => StaleLeaseAsync(),
-                Script.LateRelease => LateReleaseAsync(),
-                Script.LooseEnd => LooseEndAsync(),
-                Script.FigureEight => FigureEightAsync(),
-                Script.SourceMovesOn => SourceMovesOnAsync(),
-                Script.OldVoters => OldVotersAsync(),
-                _ => TransfersAsync(),
-            });
+            await (
+                _cluster.Profile.Script switch
+                {
+                    Script.StaleLease => StaleLeaseAsync(),
+                    Script.LateRelease => LateReleaseAsync(),
+                    Script.LooseEnd => LooseEndAsync(),
+                    Script.FigureEight => FigureEightAsync(),
+                    Script.SourceMovesOn => SourceMovesOnAsync(),
+                    Script.OldVoters => OldVotersAsync(),
+                    _ => TransfersAsync(),
+                }
+            );
         }
     }
 
@@ -135,7 +140,13 @@ internal sealed class ScriptRunner
         // The first leads again, and gets only its old record across.
         Mend(first.Name, third.Name);
         _director.Place(first.Name);
-        if (!await UntilAsync(() => Elected(first) > ofSecond && third.NewestOf(_range) is { } replica && replica.Replica.Log.LastLsn > before))
+        if (
+            !await UntilAsync(() =>
+                Elected(first) > ofSecond
+                && third.NewestOf(_range) is { } replica
+                && replica.Replica.Log.LastLsn > before
+            )
+        )
             return;
         await DelayAsync(1.5 * _random.NextDouble());
         var ofFirst = Elected(first);
@@ -161,7 +172,8 @@ internal sealed class ScriptRunner
         await UntilAsync(() => first.LeadersOf(_range).Count == 0);
         await DelayAsync(2);
 
-        // The first promises itself an epoch that nobody else hears of, so that it will begin with the one after it. The third would have promised too, or it would not.
+        // The first promises itself an epoch that nobody else hears of, so that it will begin with the one after it.
+        // The third would have promised too, or it would not.
         var before = first.NewestOf(_range)?.Replica.Promise.PromisedEpoch;
         _director.Place(first.Name);
         if (!await UntilAsync(() => first.NewestOf(_range)?.Replica.Promise.PromisedEpoch > before))
@@ -187,11 +199,18 @@ internal sealed class ScriptRunner
     {
         if (_director.Serving is not { } leader)
             return;
-        var voters = leader.Configuration.Voters.Where(voter => voter.Node != leader.Candidate.Node).OrderBy(_ => _random.Next()).ToList();
+        var voters = leader
+            .Configuration.Voters.Where(voter => voter.Node != leader.Candidate.Node)
+            .OrderBy(_ => _random.Next())
+            .ToList();
         var (leaving, missing) = (voters[0], voters[1]);
         CutOff(missing.Node);
         _director.Replace(leaving.Id);
-        if (!await UntilAsync(() => leader.Configuration is { IsJoint: false } configuration && !configuration.Contains(leaving.Id)))
+        if (
+            !await UntilAsync(() =>
+                leader.Configuration is { IsJoint: false } configuration && !configuration.Contains(leaving.Id)
+            )
+        )
             return;
 
         // The new voters go on without the old ones, until no lease counts there any more.
@@ -204,7 +223,9 @@ internal sealed class ScriptRunner
         await DelayAsync(500);
     }
 
-    /// <summary>The successor hears nothing more of the one before: what that one showed last is to be known from its release.</summary>
+    /// <summary>
+    /// The successor hears nothing more of the one before: what that one showed last is to be known from its release.
+    /// </summary>
     private async Task TransfersAsync()
     {
         if (_director.Serving is not { } leader)
@@ -238,9 +259,11 @@ internal sealed class ScriptRunner
     }
 
     /// <summary>The newest epoch for which somebody on the node won its promises; zero for none.</summary>
-    private Epoch Elected(SimulatedNode node) => node.LeadersOf(_range).Select(leader => leader.Epoch).DefaultIfEmpty().Max();
+    private Epoch Elected(SimulatedNode node) =>
+        node.LeadersOf(_range).Select(leader => leader.Epoch).DefaultIfEmpty().Max();
 
-    private List<SimulatedNode> Others(string name) => [.. _cluster.Nodes.Where(node => node.Name != name && node.IsUp && node.NewestOf(_range) is not null)];
+    private List<SimulatedNode> Others(string name) =>
+        [.. _cluster.Nodes.Where(node => node.Name != name && node.IsUp && node.NewestOf(_range) is not null)];
 
     private (SimulatedNode First, SimulatedNode Second, SimulatedNode Third) Three(string first)
     {

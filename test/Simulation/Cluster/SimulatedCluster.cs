@@ -24,16 +24,33 @@ internal sealed class SimulatedCluster
         _random = world.NewRandom("cluster");
         Network = new SimulatedNetwork(world, Messages.Describe) { Faults = profile.Network };
         if (profile.HasRegions)
-            Network.Distance = (from, to) => RegionLayout.RegionOf(from) is { } here && RegionLayout.RegionOf(to) is { } there && here != there ? profile.RegionDelay : TimeSpan.Zero;
-        Areas = [.. Enumerable.Range(0, profile.Ranges).Select(number => new KeyArea(Keys, (char)(SimulatedRange.FirstLetter + number)))];
+            Network.Distance = (from, to) =>
+                RegionLayout.RegionOf(from) is { } here && RegionLayout.RegionOf(to) is { } there && here != there
+                    ? profile.RegionDelay
+                    : TimeSpan.Zero;
+        Areas =
+        [
+            .. Enumerable
+                .Range(0, profile.Ranges)
+                .Select(number => new KeyArea(Keys, (char)(SimulatedRange.FirstLetter + number))),
+        ];
         Catalog = new Catalog(this, SimulatedRange.OfKeys(this, profile.Ranges));
-        _nodes = Enumerable.Range(1, profile.Nodes).Select(number => new SimulatedNode(this, number)).ToDictionary(node => node.Name);
+        _nodes = Enumerable
+            .Range(1, profile.Nodes)
+            .Select(number => new SimulatedNode(this, number))
+            .ToDictionary(node => node.Name);
         foreach (var node in Nodes)
             node.Start();
         foreach (var range in Ranges)
         {
             var initial = new RangeConfiguration(
-                [.. profile.VotersOf(range).Select(place => new ReplicaDescriptor(_nodes.Keys.ElementAt(place % _nodes.Count), NewId()))], []);
+                [
+                    .. profile
+                        .VotersOf(range)
+                        .Select(place => new ReplicaDescriptor(_nodes.Keys.ElementAt(place % _nodes.Count), NewId())),
+                ],
+                []
+            );
             foreach (var voter in initial.Voters)
                 Node(voter.Node).Plan(range, voter.Id, initial);
         }
@@ -104,7 +121,9 @@ internal sealed class SimulatedCluster
     public void PowerOff(SimulatedNode node)
     {
         Trace(node, "power loss");
-        node.Crash(disk => disk.AfterPowerLoss(_random.Next(3) == 0 ? CrashOutcome.LoseUnsynced : CrashOutcome.Random(_random.Next())));
+        node.Crash(disk =>
+            disk.AfterPowerLoss(_random.Next(3) == 0 ? CrashOutcome.LoseUnsynced : CrashOutcome.Random(_random.Next()))
+        );
         RestartLater(node);
     }
 
@@ -119,13 +138,17 @@ internal sealed class SimulatedCluster
     public void RestartLater(SimulatedNode node)
     {
         var process = node.Process;
-        World.Schedule(TimeSpan.FromMilliseconds(AreThingsBreaking ? 20 + _random.Next(_random.Next(4) == 0 ? 3000 : 400) : 20), owner: null, () =>
-        {
-            if (node.Process != process)
-                return;
-            Trace(node, "starts");
-            node.Start();
-        });
+        World.Schedule(
+            TimeSpan.FromMilliseconds(AreThingsBreaking ? 20 + _random.Next(_random.Next(4) == 0 ? 3000 : 400) : 20),
+            owner: null,
+            () =>
+            {
+                if (node.Process != process)
+                    return;
+                Trace(node, "starts");
+                node.Start();
+            }
+        );
     }
 
     public void Trace(SimulatedNode node, string line)
@@ -134,14 +157,19 @@ internal sealed class SimulatedCluster
             World.Trace.Write(World, node.Process, line);
     }
 
-    /// <summary>Whether every copy of everything is there. Only then may a disk lose what it had synced: with two of three copies gone nothing could be promised.</summary>
+    /// <summary>
+    /// Whether every copy of everything is there. Only then may a disk lose what it had synced: with two of three
+    /// copies gone nothing could be promised.
+    /// </summary>
     public bool IsEveryVoterSound =>
-        Ranges.All(range => IsBeingFilled(range) || range.Director.IsEveryVoterSound) && Catalog.Notes.All(note => note.Voters.Voters.All(voter => IsFilledOrWillBe(note, voter)));
+        Ranges.All(range => IsBeingFilled(range) || range.Director.IsEveryVoterSound)
+        && Catalog.Notes.All(note => note.Voters.Voters.All(voter => IsFilledOrWillBe(note, voter)));
 
     /// <summary>Whether nobody has led a range that was split off.</summary>
     private bool IsBeingFilled(SimulatedRange range) => Catalog.Notes.Any(note => note.Right == range);
 
-    private bool IsFilledOrWillBe(SplitNote note, ReplicaDescriptor voter) => Node(voter.Node) is { IsUp: true } node
+    private bool IsFilledOrWillBe(SplitNote note, ReplicaDescriptor voter) =>
+        Node(voter.Node) is { IsUp: true } node
         && node.Find(voter.Id) is { Replica.BrokenReason: null } replica
         && (!replica.IsRecovering || (replica.IsUnfilled && node.ReplicasOf(note.Old).Any(old => !old.IsRecovering)));
 

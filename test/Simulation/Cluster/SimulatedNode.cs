@@ -35,7 +35,11 @@ internal sealed class SimulatedNode
         _cluster = cluster;
         Name = $"node{number}";
         _random = cluster.World.NewRandom(Name);
-        Clocks = new ClockFaults { Rate = 1 + (Profile.MaxDrift * ((2 * _random.NextDouble()) - 1)), WallOffset = cluster.Profile.WallOffsetOf(number - 1, _random) };
+        Clocks = new ClockFaults
+        {
+            Rate = 1 + (Profile.MaxDrift * ((2 * _random.NextDouble()) - 1)),
+            WallOffset = cluster.Profile.WallOffsetOf(number - 1, _random),
+        };
         Disk = NewDisk(new FaultyFileSystem());
         Map = cluster.Catalog.Map;
     }
@@ -68,10 +72,15 @@ internal sealed class SimulatedNode
     public HybridLogicalClock Timestamps { get; private set; } = null!;
 
     /// <summary>Open replicas of a range.</summary>
-    public IEnumerable<ReplicaAcceptor> ReplicasOf(SimulatedRange range) => _replicas.Where(replica => replica.Range == range).Select(replica => replica.Acceptor).OfType<ReplicaAcceptor>();
+    public IEnumerable<ReplicaAcceptor> ReplicasOf(SimulatedRange range) =>
+        _replicas
+            .Where(replica => replica.Range == range)
+            .Select(replica => replica.Acceptor)
+            .OfType<ReplicaAcceptor>();
 
     /// <summary>Leaders of a range that are not over, starting ones included, oldest first.</summary>
-    public IReadOnlyList<RangeLeader> LeadersOf(SimulatedRange range) => _leaders.FindAll(leader => leader.Range == range.Descriptor.Id);
+    public IReadOnlyList<RangeLeader> LeadersOf(SimulatedRange range) =>
+        _leaders.FindAll(leader => leader.Range == range.Descriptor.Id);
 
     /// <summary>The replica that may lead a range here.</summary>
     public ReplicaAcceptor? NewestOf(SimulatedRange range) => FindNewest(range)?.Acceptor;
@@ -99,15 +108,23 @@ internal sealed class SimulatedNode
     /// <summary>Takes a newer view of the ranges.</summary>
     public void Hear(RangeMap map) => Map = map.Version > Map.Version ? map : Map;
 
-    /// <summary>Tells the catalog that a range is split, if the message gets there. Whoever stands for the range later tells it again.</summary>
+    /// <summary>
+    /// Tells the catalog that a range is split, if the message gets there. Whoever stands for the range later tells it
+    /// again.
+    /// </summary>
     public void TellSplit(SimulatedRange range, RangeReplica replica)
     {
         if (replica.Bound is { } bound && bound.Generation > range.Descriptor.Generation && _random.Next(3) != 0)
-            _cluster.World.Schedule(TimeSpan.FromMilliseconds(_random.Next(_random.Next(4) == 0 ? 500 : 5)), Process, () => _cluster.Catalog.OnSplit(range, bound));
+            _cluster.World.Schedule(
+                TimeSpan.FromMilliseconds(_random.Next(_random.Next(4) == 0 ? 500 : 5)),
+                Process,
+                () => _cluster.Catalog.OnSplit(range, bound)
+            );
     }
 
     /// <summary>Replicas that wait for the state of a range that was split off.</summary>
-    public IEnumerable<SimulatedReplica> UnfilledOf(RangeId range) => _replicas.Where(replica => replica.Range.Descriptor.Id == range && replica.Acceptor is { IsUnfilled: true });
+    public IEnumerable<SimulatedReplica> UnfilledOf(RangeId range) =>
+        _replicas.Where(replica => replica.Range.Descriptor.Id == range && replica.Acceptor is { IsUnfilled: true });
 
     public bool Holds(Guid id) => _replicas.Exists(replica => replica.Id == id);
 
@@ -116,7 +133,11 @@ internal sealed class SimulatedNode
     public void Start()
     {
         Clear();
-        var process = Process = new SimulatedProcess(_cluster.World, Name, _cluster.World.NewRandom($"{Name} at {_cluster.World.Now}"))
+        var process = Process = new SimulatedProcess(
+            _cluster.World,
+            Name,
+            _cluster.World.NewRandom($"{Name} at {_cluster.World.Now}")
+        )
         {
             Died = Clear,
             HasStopped = () => Disk.Crashed,
@@ -140,8 +161,16 @@ internal sealed class SimulatedNode
     /// <summary>Everything on the disk is gone.</summary>
     public void Wipe() => Crash(_ => new FaultyFileSystem());
 
-    /// <summary>Carries a call out at a replica, which is opened for it. One that is lost is unknown; one that cannot be used now gives no answer.</summary>
-    public async ValueTask<TAnswer> Serve<TAnswer>(Guid id, bool byLeader, Func<ReplicaAcceptor, TAnswer> call, Func<TAnswer> unknown)
+    /// <summary>
+    /// Carries a call out at a replica, which is opened for it. One that is lost is unknown; one that cannot be used
+    /// now gives no answer.
+    /// </summary>
+    public async ValueTask<TAnswer> Serve<TAnswer>(
+        Guid id,
+        bool byLeader,
+        Func<ReplicaAcceptor, TAnswer> call,
+        Func<TAnswer> unknown
+    )
     {
         if (_replicas.Find(replica => replica.Id == id) is not { } replica)
             return unknown();
@@ -171,32 +200,46 @@ internal sealed class SimulatedNode
         return answer;
     }
 
-    /// <summary>Another activation of the range's grain: it stands for leadership and leads until something ends it.</summary>
+    /// <summary>
+    /// Another activation of the range's grain: it stands for leadership and leads until something ends it.
+    /// </summary>
     public async Task LeadAsync(SimulatedRange range)
     {
         if (FindNewest(range) is not { } newest)
             return;
         newest.Use(byLeader: false);
-        if (newest is not { Life.State: LifeState.Open, Acceptor: { } replica } || Map.Find(range.Descriptor.Id)?.Descriptor is not { } descriptor)
+        if (
+            newest is not { Life.State: LifeState.Open, Acceptor: { } replica }
+            || Map.Find(range.Descriptor.Id)?.Descriptor is not { } descriptor
+        )
             return;
         var process = Process!;
-        var leader = new RangeLeader(replica, new NodeTransport(_cluster, process, _random), new RangeLeaderOptions(
-            descriptor,
-            range.Partitioning,
-            Name,
-            "local",
-            MaxValueBytes,
-            _cluster.NewId(),
-            work => _cluster.World.Schedule(DiskTime(), process, work),
-            Clock,
-            (ITransactionRecovery?)Transactions ?? NoTransactionRecovery.Instance));
+        var leader = new RangeLeader(
+            replica,
+            new NodeTransport(_cluster, process, _random),
+            new RangeLeaderOptions(
+                descriptor,
+                range.Partitioning,
+                Name,
+                "local",
+                MaxValueBytes,
+                _cluster.NewId(),
+                work => _cluster.World.Schedule(DiskTime(), process, work),
+                Clock,
+                (ITransactionRecovery?)Transactions ?? NoTransactionRecovery.Instance
+            )
+        );
         _leaders.Add(leader);
         await using var ticks = Clock.CreateTimer(_ => leader.Tick(), null, TickInterval, TickInterval);
         Trace($"stands as {leader.Candidate.Nonce.ToString("N")[^4..]}");
         try
         {
             var failure = await leader.StartAsync();
-            Trace(failure is null ? $"leads range {leader.Range} in epoch {leader.Epoch}" : $"does not lead: {failure.Detail}");
+            Trace(
+                failure is null
+                    ? $"leads range {leader.Range} in epoch {leader.Epoch}"
+                    : $"does not lead: {failure.Detail}"
+            );
             if (failure is null)
                 OnLeading(range, leader);
             else if (failure.Code == ErrorCode.RangeMoved)
@@ -220,7 +263,9 @@ internal sealed class SimulatedNode
     {
         range.Checks.OnLeading(leader);
         if (_cluster.Catalog.Notes.Count > 0)
-            _cluster.World.Schedule(TimeSpan.FromMilliseconds(_random.Next(100)), owner: null, () => _cluster.Catalog.OnLed(range));
+            _cluster.World.Schedule(TimeSpan.FromMilliseconds(_random.Next(100)), owner: null, () =>
+                _cluster.Catalog.OnLed(range)
+            );
     }
 
     /// <summary>Somebody else leads, or the range is split and this node, or nobody, knows it yet.</summary>
@@ -272,7 +317,10 @@ internal sealed class SimulatedNode
             _cluster.World.Trace.Write(_cluster.World, Process, line);
     }
 
-    private TimeSpan DiskTime() => SlowestDisk > TimeSpan.Zero ? SlowestDisk * _random.NextDouble() : TimeSpan.FromMicroseconds(_random.Next(20) == 0 ? _random.Next(30_000) : _random.Next(400));
+    private TimeSpan DiskTime() =>
+        SlowestDisk > TimeSpan.Zero
+            ? SlowestDisk * _random.NextDouble()
+            : TimeSpan.FromMicroseconds(_random.Next(20) == 0 ? _random.Next(30_000) : _random.Next(400));
 
     /// <summary>Work that nobody waits for, at a replica that may have been closed or broken since.</summary>
     public static void Guarded(Action work)
@@ -297,11 +345,14 @@ internal sealed class SimulatedNode
         Transactions = null;
     }
 
-    /// <summary>A voter comes before a newcomer that was given up. A real node has only one replica of a range.</summary>
+    /// <summary>
+    /// A voter comes before a newcomer that was given up. A real node has only one replica of a range.
+    /// </summary>
     private SimulatedReplica? FindNewest(SimulatedRange range)
     {
         var usable = _replicas.FindAll(replica => replica.Range == range && replica.Life is not { IsLost: true });
-        return usable.FindLast(replica => replica.Acceptor?.Configuration.Contains(replica.Id) != false) ?? usable.LastOrDefault();
+        return usable.FindLast(replica => replica.Acceptor?.Configuration.Contains(replica.Id) != false)
+            ?? usable.LastOrDefault();
     }
 
     private FaultyFileSystem NewDisk(FaultyFileSystem disk)
@@ -318,6 +369,8 @@ internal sealed class SimulatedNode
             return DiskFault.InputOutput;
         }
 
-        return _cluster.AreThingsBreaking && _random.NextDouble() < _cluster.Profile.CrashPerFileOperation ? DiskFault.Crash : DiskFault.None;
+        return _cluster.AreThingsBreaking && _random.NextDouble() < _cluster.Profile.CrashPerFileOperation
+            ? DiskFault.Crash
+            : DiskFault.None;
     }
 }

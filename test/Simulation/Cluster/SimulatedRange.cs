@@ -6,7 +6,9 @@ using GrainDb.Simulation.Transactions;
 
 namespace GrainDb.Simulation.Cluster;
 
-/// <summary>One range of the cluster: its place in the key space, who places its leaders, and what must hold of its replicas.</summary>
+/// <summary>
+/// One range of the cluster: its place in the key space, who places its leaders, and what must hold of its replicas.
+/// </summary>
 internal sealed class SimulatedRange
 {
     /// <summary>The letter of the first area of keys.</summary>
@@ -28,8 +30,15 @@ internal sealed class SimulatedRange
     }
 
     /// <summary>Ranges of the clients' keys, without a gap.</summary>
-    public static IEnumerable<SimulatedRange> OfKeys(SimulatedCluster cluster, int count) => Enumerable.Range(0, count)
-        .Select(number => new SimulatedRange(cluster, number, number == 0 ? [] : Letter(number), number == count - 1 ? null : Letter(number + 1)));
+    public static IEnumerable<SimulatedRange> OfKeys(SimulatedCluster cluster, int count) =>
+        Enumerable
+            .Range(0, count)
+            .Select(number => new SimulatedRange(
+                cluster,
+                number,
+                number == 0 ? [] : Letter(number),
+                number == count - 1 ? null : Letter(number + 1)
+            ));
 
     /// <summary>Place among the ranges, in the order in which they appeared, from zero.</summary>
     public int Number { get; }
@@ -52,7 +61,8 @@ internal sealed class SimulatedRange
     public void Start(Director director) => _director = director;
 
     /// <summary>The range ends earlier from now on.</summary>
-    public void EndAt(byte[] key, long generation) => Descriptor = Descriptor with { End = key, Generation = generation };
+    public void EndAt(byte[] key, long generation) =>
+        Descriptor = Descriptor with { End = key, Generation = generation };
 
     private static byte[] Letter(int number) => Encoding.UTF8.GetBytes([(char)(FirstLetter + number)]);
 }

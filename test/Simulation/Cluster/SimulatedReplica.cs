@@ -8,10 +8,18 @@ using GrainDb.Simulation.Disks;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// A replica that a node was told to keep. Its <see cref="ReplicaLife"/> decides what the node does with it, as in the product; here that is done on the
-/// simulated disk. What it granted is known until the process ends, also while it is closed.
+/// A replica that a node was told to keep. Its <see cref="ReplicaLife"/> decides what the node does with it, as in the
+/// product; here that is done on the simulated disk. What it granted is known until the process ends, also while it is
+/// closed.
 /// </summary>
-internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode node, SimulatedRange range, Guid id, RangeConfiguration initial, bool isUnfilled)
+internal sealed class SimulatedReplica(
+    SimulatedCluster cluster,
+    SimulatedNode node,
+    SimulatedRange range,
+    Guid id,
+    RangeConfiguration initial,
+    bool isUnfilled
+)
 {
     private static readonly TimeSpan LongestLoad = TimeSpan.FromSeconds(2);
 
@@ -36,16 +44,24 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
     /// <summary>In memory; null when it is not.</summary>
     public ReplicaAcceptor? Acceptor { get; private set; }
 
-    private RangeReplicaOptions Options => new(
-        range.Descriptor.Id,
-        id,
-        $"/{id:N}",
-        WalOptions.Default with { FirstSegmentBytes = 2048, MaxSegmentBytes = 8192, MinCheckpointBytes = 16 << 10, ReservedFreeBytes = 0 },
-        new GroupCommitOptions(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64),
-        initial)
-    {
-        IsUnfilled = isUnfilled,
-    };
+    private RangeReplicaOptions Options =>
+        new(
+            range.Descriptor.Id,
+            id,
+            $"/{id:N}",
+            WalOptions.Default with
+            {
+                FirstSegmentBytes = 2048,
+                MaxSegmentBytes = 8192,
+                MinCheckpointBytes = 16 << 10,
+                ReservedFreeBytes = 0,
+            },
+            new GroupCommitOptions(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64),
+            initial
+        )
+        {
+            IsUnfilled = isUnfilled,
+        };
 
     /// <summary>A process begins, or the replica does.</summary>
     public void Start()
@@ -65,7 +81,9 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
         if (!Life.ShouldOpen())
             return;
         Close();
-        Life.Open(byLeader, Open, () => node.Disk.DirectoryExists(Options.Directory) && ReplicaFiles.TryDiscardDamaged(Options, node.Disk));
+        Life.Open(byLeader, Open, () =>
+            node.Disk.DirectoryExists(Options.Directory) && ReplicaFiles.TryDiscardDamaged(Options, node.Disk)
+        );
         if (node.Disk.Crashed)
             throw new SimulatedCrashException();
     }
@@ -94,16 +112,21 @@ internal sealed class SimulatedReplica(SimulatedCluster cluster, SimulatedNode n
         }
 
         var replica = RangeReplica.OpenUnloaded(Options, node.Disk, node.Timestamps);
-        replica.SplitApplied = () => cluster.World.Schedule(FinishingPause * _random.NextDouble(), node.Process, () => FinishSplits(replica));
+        replica.SplitApplied = () =>
+            cluster.World.Schedule(FinishingPause * _random.NextDouble(), node.Process, () => FinishSplits(replica));
         _wasOpened = true;
         var acceptor = Acceptor = new ReplicaAcceptor(replica, cluster.Profile.Replication, node.Clock, _leases!);
         if (_hint is { } hint)
             SimulatedNode.Guarded(() => acceptor.TakeHint(hint));
         if (!replica.IsLoaded || acceptor.Applier.HasUnapplied)
-            cluster.World.Schedule(LongestLoad * _random.NextDouble(), node.Process, () => SimulatedNode.Guarded(acceptor.Load));
+            cluster.World.Schedule(LongestLoad * _random.NextDouble(), node.Process, () =>
+                SimulatedNode.Guarded(acceptor.Load)
+            );
     }
 
-    /// <summary>Fills this node's replica of a range that was split off; and forgets what left when that range is led.</summary>
+    /// <summary>
+    /// Fills this node's replica of a range that was split off; and forgets what left when that range is led.
+    /// </summary>
     private void FinishSplits(RangeReplica replica)
     {
         if (Acceptor?.Replica != replica || replica.UnfinishedSplit is not { } split)

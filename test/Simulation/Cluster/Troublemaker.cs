@@ -41,7 +41,8 @@ internal sealed class Troublemaker
         }
     }
 
-    private Director AnyDirector() => _cluster.Ranges is [var only] ? only.Director : _cluster.Ranges[_random.Next(_cluster.Ranges.Count)].Director;
+    private Director AnyDirector() =>
+        _cluster.Ranges is [var only] ? only.Director : _cluster.Ranges[_random.Next(_cluster.Ranges.Count)].Director;
 
     private SimulatedNode AnyNode()
     {
@@ -51,7 +52,8 @@ internal sealed class Troublemaker
         return _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
     }
 
-    private TimeSpan Some(int milliseconds) => TimeSpan.FromMilliseconds(1 + (milliseconds * _random.NextDouble() * _random.NextDouble()));
+    private TimeSpan Some(int milliseconds) =>
+        TimeSpan.FromMilliseconds(1 + (milliseconds * _random.NextDouble() * _random.NextDouble()));
 
     private void Next() =>
         _world.Schedule(_cluster.Profile.TroubleInterval * (2 * _random.NextDouble()), owner: null, () =>
@@ -64,20 +66,36 @@ internal sealed class Troublemaker
             Next();
         });
 
-    /// <summary>Cuts one region off from one other or from both. In every other cut a node of that region restarts.</summary>
+    /// <summary>
+    /// Cuts one region off from one other or from both. In every other cut a node of that region restarts.
+    /// </summary>
     private void NextOfRegions() => _world.Schedule(TimeSpan.FromMilliseconds(_random.Next(4000)), owner: null, () =>
-    {
-        if (!_cluster.AreThingsBreaking)
-            return;
-        var (region, spared) = (_random.Next(RegionLayout.Regions), _random.Next(RegionLayout.Regions * 2));
-        var inside = _cluster.Nodes.Where(node => RegionLayout.RegionOf(node.Name) == region).ToList();
-        var outside = _cluster.Nodes.Except(inside).Where(node => RegionLayout.RegionOf(node.Name) != spared).ToList();
-        _world.Trace.Write(_world, null, $"trouble: region {region} is cut off from {string.Join(", ", outside.Select(node => node.Name))}");
-        CutFor(Some(5000), [.. inside.SelectMany(near => outside.SelectMany(far => new[] { (near.Name, far.Name), (far.Name, near.Name) }))]);
-        if (_random.Next(2) == 0)
-            _world.Schedule(Some(500), owner: null, () => PowerOffIfUp(inside[_random.Next(inside.Count)]));
-        NextOfRegions();
-    });
+        {
+            if (!_cluster.AreThingsBreaking)
+                return;
+            var (region, spared) = (_random.Next(RegionLayout.Regions), _random.Next(RegionLayout.Regions * 2));
+            var inside = _cluster.Nodes.Where(node => RegionLayout.RegionOf(node.Name) == region).ToList();
+            var outside = _cluster
+                .Nodes.Except(inside)
+                .Where(node => RegionLayout.RegionOf(node.Name) != spared)
+                .ToList();
+            _world.Trace.Write(
+                _world,
+                null,
+                $"trouble: region {region} is cut off from {string.Join(", ", outside.Select(node => node.Name))}"
+            );
+            CutFor(
+                Some(5000),
+                [
+                    .. inside.SelectMany(near =>
+                        outside.SelectMany(far => new[] { (near.Name, far.Name), (far.Name, near.Name) })
+                    ),
+                ]
+            );
+            if (_random.Next(2) == 0)
+                _world.Schedule(Some(500), owner: null, () => PowerOffIfUp(inside[_random.Next(inside.Count)]));
+            NextOfRegions();
+        });
 
     private Trouble Draw()
     {
@@ -108,7 +126,14 @@ internal sealed class Troublemaker
                     CutFor(Some(3000), [(node.Name, other.Name)]);
                 break;
             case Trouble.Isolate:
-                CutFor(Some(3000), [.. _cluster.Nodes.Where(peer => peer != node).SelectMany(peer => new[] { (node.Name, peer.Name), (peer.Name, node.Name) })]);
+                CutFor(
+                    Some(3000),
+                    [
+                        .. _cluster
+                            .Nodes.Where(peer => peer != node)
+                            .SelectMany(peer => new[] { (node.Name, peer.Name), (peer.Name, node.Name) }),
+                    ]
+                );
                 break;
             case Trouble.Kill when node.IsUp:
                 _cluster.Kill(node);
@@ -136,7 +161,8 @@ internal sealed class Troublemaker
             case Trouble.ClockJump:
                 node.Clocks.WallOffset = Profile.MaxClockOffset * (_random.NextDouble() - 0.5);
                 break;
-            case Trouble.SyncFailure when node.IsUp: // also of several at once: what they hold is there when they are opened again
+            // Also of several at once: what they hold is there when they are opened again.
+            case Trouble.SyncFailure when node.IsUp:
                 node.FailNextSync = true;
                 break;
             case Trouble.DiskFull:
@@ -188,14 +214,19 @@ internal sealed class Troublemaker
     /// <summary>As often about a message's time as about a lease's.</summary>
     private TimeSpan ShortOrLong() => TimeSpan.FromMilliseconds(Math.Exp(_random.NextDouble() * Math.Log(1000)));
 
-    /// <summary>Some nodes hear nothing of the others, or are not heard by them; one of the others is asked to lead.</summary>
+    /// <summary>
+    /// Some nodes hear nothing of the others, or are not heard by them; one of the others is asked to lead.
+    /// </summary>
     private void CutOff(Director director, List<string> side, bool restart)
     {
         var others = _cluster.Nodes.Where(node => !side.Contains(node.Name)).ToList();
         if (others.Count == 0)
             return;
         var kind = _random.Next(4);
-        CutFor(ShortOrLong() * 2, [.. side.SelectMany(node => others.SelectMany(other => Directions(kind, node, other.Name)))]);
+        CutFor(
+            ShortOrLong() * 2,
+            [.. side.SelectMany(node => others.SelectMany(other => Directions(kind, node, other.Name)))]
+        );
         var delay = _random.Next(2) == 0 ? TimeSpan.Zero : Some(200);
         foreach (var other in others.Where(other => restart && other.IsUp && _random.Next(2) == 0))
         {
@@ -214,17 +245,24 @@ internal sealed class Troublemaker
             _cluster.PowerOff(node);
     }
 
-    private static IEnumerable<(string From, string To)> Directions(int kind, string node, string other) => kind switch
-    {
-        0 => [(node, other)],
-        1 => [(other, node)],
-        _ => [(node, other), (other, node)],
-    };
+    private static IEnumerable<(string From, string To)> Directions(int kind, string node, string other) =>
+        kind switch
+        {
+            0 => [(node, other)],
+            1 => [(other, node)],
+            _ => [(node, other), (other, node)],
+        };
 
     private void Partition()
     {
         var sides = _cluster.Nodes.ToLookup(_ => _random.Next(2) == 0, node => node.Name);
-        CutFor(Some(3000), [.. sides[true].SelectMany(left => sides[false].SelectMany(right => new[] { (left, right), (right, left) }))]);
+        CutFor(
+            Some(3000),
+            [
+                .. sides[true]
+                    .SelectMany(left => sides[false].SelectMany(right => new[] { (left, right), (right, left) })),
+            ]
+        );
     }
 
     private void CutFor(TimeSpan duration, List<(string From, string To)> links)
@@ -246,16 +284,22 @@ internal sealed class Troublemaker
         _cluster.Kill(node);
         _cluster.Trace(node, "hard states lost");
         var faults = node.Disk.Faults;
-        node.Disk.Faults = static _ => DiskFault.None; // the process is gone: what was to happen to its next operation does not happen to this
+        // The process is gone: what was to happen to its next operation does not happen to this.
+        node.Disk.Faults = static _ => DiskFault.None;
         foreach (var path in Paths(node).Where(path => Path.GetFileName(path) is "hard-state-a" or "hard-state-b"))
             node.Disk.Delete(path);
         node.Disk.Faults = faults;
     }
 
     private static List<string> Paths(SimulatedNode node) =>
-        node.Disk.ListDirectories("/").SelectMany(directory => node.Disk.ListFiles($"/{directory}").Select(file => $"/{directory}/{file}")).ToList();
+        node
+            .Disk.ListDirectories("/")
+            .SelectMany(directory => node.Disk.ListFiles($"/{directory}").Select(file => $"/{directory}/{file}"))
+            .ToList();
 
-    /// <summary>One bit of one file of a node that is stopped for it; the others must still be able to restore what it held.</summary>
+    /// <summary>
+    /// One bit of one file of a node that is stopped for it; the others must still be able to restore what it held.
+    /// </summary>
     private void FlipBit(SimulatedNode node)
     {
         _cluster.Kill(node);

@@ -63,9 +63,15 @@ internal static class Commands
                 "--from" => TryNumber(next, number => from = number, ref i),
                 "--variant" => next.Length > 0 && TakeVariant(next) && i++ >= 0,
                 "--eventual" => isEventual = true,
-                "--course" => Enum.TryParse<EventualCourse>(next, out var named) && (course = named) is not null && i++ >= 0,
-                "--policy" => Enum.TryParse<ConflictPolicy>(next, out var decided) && (policy = decided) is not null && i++ >= 0,
-                "--script" => Enum.TryParse<Script>(next, out var script) && Take(options with { Script = script }) && i++ >= 0,
+                "--course" => Enum.TryParse<EventualCourse>(next, out var named)
+                    && (course = named) is not null
+                    && i++ >= 0,
+                "--policy" => Enum.TryParse<ConflictPolicy>(next, out var decided)
+                    && (policy = decided) is not null
+                    && i++ >= 0,
+                "--script" => Enum.TryParse<Script>(next, out var script)
+                    && Take(options with { Script = script })
+                    && i++ >= 0,
                 "--transactions" => Take(options with { Transactions = true }),
                 "--no-transactions" => Take(options with { Transactions = false }),
                 "--splits" => Take(options with { Splits = true }),
@@ -81,7 +87,16 @@ internal static class Commands
                 return Wrong(errors);
         }
 
-        Type[] lists = isEventual ? [typeof(EventualFaults)] : [typeof(ReplicationFaults), typeof(TransactionFaults), typeof(CoordinatorFaults), typeof(SplittingFaults), typeof(WriteIdFaults)];
+        Type[] lists = isEventual
+            ? [typeof(EventualFaults)]
+            :
+            [
+                typeof(ReplicationFaults),
+                typeof(TransactionFaults),
+                typeof(CoordinatorFaults),
+                typeof(SplittingFaults),
+                typeof(WriteIdFaults),
+            ];
         var list = Array.Find(lists, each => DeliberateErrors.NamesIn(each).Contains(variant));
         if (list is null && variant is not null)
             return Wrong(errors);
@@ -103,9 +118,17 @@ internal static class Commands
             return Wrong(errors);
         if (list is not null)
         {
-            options = list == typeof(SplittingFaults)
-                ? options with { Splits = true }
-                : options with { Transactions = options.Transactions ?? (list == typeof(TransactionFaults) || list == typeof(CoordinatorFaults)) };
+            options =
+                list == typeof(SplittingFaults)
+                    ? options with
+                    {
+                        Splits = true,
+                    }
+                    : options with
+                    {
+                        Transactions = options.Transactions
+                            ?? (list == typeof(TransactionFaults) || list == typeof(CoordinatorFaults)),
+                    };
         }
 
         return (seed, seeds) switch
@@ -146,8 +169,11 @@ internal static class Commands
     private static int One(int seed, RunOptions options, bool isTracing, TextWriter output)
     {
         var result = Run.One(seed, options, isTracing ? new Trace(output) : Trace.None);
-        output.WriteLine($"seed {seed}: {result.Operations} operations, {result.Succeeded} succeeded, {result.Transactions} transactions, {result.Committed} "
-            + $"committed, {result.Epochs} leaders, {result.Splits} splits, {result.Moves} steps of moves, {result.Events} events");
+        output.WriteLine(
+            $"seed {seed}: {result.Operations} operations, {result.Succeeded} succeeded, "
+                + $"{result.Transactions} transactions, {result.Committed} committed, {result.Epochs} leaders, "
+                + $"{result.Splits} splits, {result.Moves} steps of moves, {result.Events} events"
+        );
         foreach (var violation in result.Violations)
             output.WriteLine($"VIOLATION seed {seed}: {violation}");
         return result.Violations.Count == 0 ? 0 : 1;
@@ -161,9 +187,13 @@ internal static class Commands
             foreach (var violation in result.Violations)
                 output.WriteLine($"VIOLATION seed {result.Seed}: {violation}");
         });
-        output.WriteLine($"{summary.Runs} seeds in {watch.Elapsed.TotalSeconds:F0} s: {summary.Failed.Count} broke a promise; {summary.Operations} operations, "
-            + $"{summary.Succeeded} succeeded, {summary.Transactions} transactions, {summary.Committed} committed, {summary.Epochs} leaders, "
-            + $"{summary.Splits} splits, {summary.Moves} steps of moves, {(options.Regions ? $"{summary.ReadsAtReaders} reads at readers, " : "")}{summary.Events} events");
+        output.WriteLine(
+            $"{summary.Runs} seeds in {watch.Elapsed.TotalSeconds:F0} s: {summary.Failed.Count} broke a promise; "
+                + $"{summary.Operations} operations, {summary.Succeeded} succeeded, "
+                + $"{summary.Transactions} transactions, {summary.Committed} committed, "
+                + $"{summary.Epochs} leaders, {summary.Splits} splits, {summary.Moves} steps of moves, "
+                + $"{(options.Regions ? $"{summary.ReadsAtReaders} reads at readers, " : "")}{summary.Events} events"
+        );
         if (summary.Failed.Count > 0)
             output.WriteLine($"seeds: {string.Join(' ', summary.Failed.Order())}");
         return summary.Failed.Count == 0 ? 0 : 1;

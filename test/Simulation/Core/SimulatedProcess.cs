@@ -3,8 +3,8 @@ using GrainDb.Simulation.Disks;
 namespace GrainDb.Simulation.Core;
 
 /// <summary>
-/// One run of one program, from its start to its death: the context to which everything it awaits comes back. When it is dead its
-/// continuations never run, which is all that a crash is.
+/// One run of one program, from its start to its death: the context to which everything it awaits comes back. When it
+/// is dead its continuations never run, which is all that a crash is.
 /// </summary>
 internal sealed class SimulatedProcess(World world, string name, Random random) : SynchronizationContext
 {
@@ -30,7 +30,9 @@ internal sealed class SimulatedProcess(World world, string name, Random random) 
 
     /// <summary>Most things run in the order in which they became ready; threads see to it that not all do.</summary>
     public override void Post(SendOrPostCallback d, object? state) =>
-        world.Schedule(random.Next(4) == 0 ? LongestDispatch * random.NextDouble() : TimeSpan.Zero, this, () => d(state));
+        world.Schedule(random.Next(4) == 0 ? LongestDispatch * random.NextDouble() : TimeSpan.Zero, this, () =>
+            d(state)
+        );
 
     public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("blocks");
 
@@ -48,7 +50,10 @@ internal sealed class SimulatedProcess(World world, string name, Random random) 
         Died?.Invoke();
     }
 
-    /// <summary>Runs something as this process. What escapes from it ends the process; unless it is a simulated crash, that is a bug.</summary>
+    /// <summary>
+    /// Runs something as this process. What escapes from it ends the process; unless it is a simulated crash, that is a
+    /// bug.
+    /// </summary>
     public void Run(Action action)
     {
         var before = Current;

@@ -3,10 +3,12 @@ using System.Globalization;
 namespace GrainDb.Simulation.Core;
 
 /// <summary>
-/// A whole cluster in one thread: every step of every machine is an event in one queue, in virtual time. The order of events, and with
-/// it everything that happens, follows from the seed alone.
-/// <para>An event belongs to a process, or to the world itself. Events of a process that is dead never happen, those of one that is
-/// paused wait until it goes on.</para>
+/// A whole cluster in one thread: every step of every machine is an event in one queue, in virtual time. The order of
+/// events, and with it everything that happens, follows from the seed alone.
+/// <para>
+/// An event belongs to a process, or to the world itself. Events of a process that is dead never happen, those of one
+/// that is paused wait until it goes on.
+/// </para>
 /// </summary>
 internal sealed class World
 {
@@ -26,7 +28,9 @@ internal sealed class World
 
     public TimeSpan Elapsed => new(Now);
 
-    /// <summary>Whether chance decides anything. Where it does not, everything takes its average time, whatever the seed.</summary>
+    /// <summary>
+    /// Whether chance decides anything. Where it does not, everything takes its average time, whatever the seed.
+    /// </summary>
     public bool HasChance { get; init; } = true;
 
     public Trace Trace { get; }
@@ -40,7 +44,9 @@ internal sealed class World
     /// <summary>Called after every event.</summary>
     public Action<SimulatedProcess?>? AfterEvent { get; set; }
 
-    /// <summary>A stream of choices of its own, so that one part drawing more does not change what another draws.</summary>
+    /// <summary>
+    /// A stream of choices of its own, so that one part drawing more does not change what another draws.
+    /// </summary>
     public Random NewRandom(string purpose)
     {
         if (!HasChance)

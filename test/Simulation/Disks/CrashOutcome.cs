@@ -9,7 +9,9 @@ public abstract class CrashOutcome
     /// <summary>Everything, synced or not.</summary>
     public static readonly CrashOutcome KeepUnsynced = new Constant(true);
 
-    /// <summary>Any subset, in sectors of 512 bytes and with torn sectors: later writes may survive earlier ones.</summary>
+    /// <summary>
+    /// Any subset, in sectors of 512 bytes and with torn sectors: later writes may survive earlier ones.
+    /// </summary>
     public static CrashOutcome Random(int seed) => new Seeded(new Random(seed));
 
     /// <summary>Whether a change of metadata (a name, a length) survives.</summary>
@@ -29,11 +31,12 @@ public abstract class CrashOutcome
     {
         public override bool KeepsMetadata() => random.Next(2) == 0;
 
-        public override int KeptBytes(int sectorBytes) => random.Next(5) switch
-        {
-            0 or 1 => 0,
-            2 or 3 => sectorBytes,
-            _ => random.Next(sectorBytes + 1),
-        };
+        public override int KeptBytes(int sectorBytes) =>
+            random.Next(5) switch
+            {
+                0 or 1 => 0,
+                2 or 3 => sectorBytes,
+                _ => random.Next(sectorBytes + 1),
+            };
     }
 }

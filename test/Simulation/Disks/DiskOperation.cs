@@ -41,7 +41,5 @@ public enum DiskFault
 public sealed class SimulatedCrashException : Exception
 {
     public SimulatedCrashException()
-        : base("simulated crash")
-    {
-    }
+        : base("simulated crash") { }
 }

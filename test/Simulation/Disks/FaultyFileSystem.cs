@@ -3,9 +3,9 @@ using GrainDb.Engine.Wal;
 namespace GrainDb.Simulation.Disks;
 
 /// <summary>
-/// A disk in memory that does everything that real ones do to a log: it loses what was not synced, names included; keeps unsynced
-/// writes in any order and torn at any byte; fails syncs and drops the data; fills up; flips bits; stops at any
-/// operation or byte. Deterministic: every choice comes from the test. Knows no test framework.
+/// A disk in memory that does everything that real ones do to a log: it loses what was not synced, names included;
+/// keeps unsynced writes in any order and torn at any byte; fails syncs and drops the data; fills up; flips bits; stops
+/// at any operation or byte. Deterministic: every choice comes from the test. Knows no test framework.
 /// </summary>
 public sealed class FaultyFileSystem : IWalFileSystem
 {
@@ -17,9 +17,7 @@ public sealed class FaultyFileSystem : IWalFileSystem
     private MemoryInode? _late; // what a deliberate error acknowledged: durable when anything else happens
 
     public FaultyFileSystem()
-        : this(new MemoryDirectory())
-    {
-    }
+        : this(new MemoryDirectory()) { }
 
     private FaultyFileSystem(MemoryDirectory root) => _root = root;
 
@@ -49,34 +47,41 @@ public sealed class FaultyFileSystem : IWalFileSystem
     {
         get
         {
-            lock (_gate) return Inodes(_root).Distinct().Sum(i => (long)i.Length);
+            lock (_gate)
+                return Inodes(_root).Distinct().Sum(i => (long)i.Length);
         }
     }
 
     /// <summary>The disk after a power loss, in a machine that runs again.</summary>
     public FaultyFileSystem AfterPowerLoss(CrashOutcome outcome)
     {
-        lock (_gate) return new(_root.AfterPowerLoss(outcome, []));
+        lock (_gate)
+            return new(_root.AfterPowerLoss(outcome, []));
     }
 
-    /// <summary>The process was killed and another one starts: the system's cache is still there, locks are gone.</summary>
+    /// <summary>
+    /// The process was killed and another one starts: the system's cache is still there, locks are gone.
+    /// </summary>
     public FaultyFileSystem AfterProcessKill() => new(_root);
 
     /// <summary>Flips one bit at rest.</summary>
     public void FlipBit(string path, int offset, int bit)
     {
-        lock (_gate) File(path).FlipBit(offset, bit);
+        lock (_gate)
+            File(path).FlipBit(offset, bit);
     }
 
     /// <summary>A copy of a file's bytes.</summary>
     public byte[] ReadAll(string path)
     {
-        lock (_gate) return File(path).Bytes.ToArray();
+        lock (_gate)
+            return File(path).Bytes.ToArray();
     }
 
     public bool DirectoryExists(string path)
     {
-        lock (_gate) return TryFind(path) is MemoryDirectory;
+        lock (_gate)
+            return TryFind(path) is MemoryDirectory;
     }
 
     public void CreateDirectory(string path)
@@ -84,7 +89,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(DiskOperationKind.CreateDirectory, path);
-            if (TryFind(path) is null) Parent(path).Set(Path.GetFileName(path), new MemoryDirectory());
+            if (TryFind(path) is null)
+                Parent(path).Set(Path.GetFileName(path), new MemoryDirectory());
         }
     }
 
@@ -93,19 +99,22 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(DiskOperationKind.DeleteDirectory, path);
-            if (Directory(path).Names.Count > 0) throw new WalIOException("rmdir", path, 39, "not empty");
+            if (Directory(path).Names.Count > 0)
+                throw new WalIOException("rmdir", path, 39, "not empty");
             Parent(path).Remove(Path.GetFileName(path));
         }
     }
 
     public IReadOnlyList<string> ListFiles(string directory)
     {
-        lock (_gate) return [.. Directory(directory).Names.Where(n => n.Value is MemoryInode).Select(n => n.Key)];
+        lock (_gate)
+            return [.. Directory(directory).Names.Where(n => n.Value is MemoryInode).Select(n => n.Key)];
     }
 
     public IReadOnlyList<string> ListDirectories(string directory)
     {
-        lock (_gate) return [.. Directory(directory).Names.Where(n => n.Value is MemoryDirectory).Select(n => n.Key)];
+        lock (_gate)
+            return [.. Directory(directory).Names.Where(n => n.Value is MemoryDirectory).Select(n => n.Key)];
     }
 
     public void SyncDirectory(string path)
@@ -119,7 +128,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     public bool FileExists(string path)
     {
-        lock (_gate) return TryFind(path) is MemoryInode;
+        lock (_gate)
+            return TryFind(path) is MemoryInode;
     }
 
     public IWalFile Create(string path)
@@ -141,7 +151,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     public IWalFile Open(string path)
     {
-        lock (_gate) return new MemoryFile(this, path, File(path));
+        lock (_gate)
+            return new MemoryFile(this, path, File(path));
     }
 
     public IWalFile OpenRead(string path)
@@ -155,7 +166,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(DiskOperationKind.Delete, path);
-            if (TryFind(path) is MemoryInode) Parent(path).Remove(Path.GetFileName(path));
+            if (TryFind(path) is MemoryInode)
+                Parent(path).Remove(Path.GetFileName(path));
         }
     }
 
@@ -169,11 +181,13 @@ public sealed class FaultyFileSystem : IWalFileSystem
         }
     }
 
-    public long FreeBytes(string directory) => CapacityBytes == long.MaxValue ? long.MaxValue : CapacityBytes - UsedBytes;
+    public long FreeBytes(string directory) =>
+        CapacityBytes == long.MaxValue ? long.MaxValue : CapacityBytes - UsedBytes;
 
     public IDisposable? TryLockDirectory(string directory)
     {
-        lock (_gate) return _locked.Add(directory) ? new HeldLock(this, directory) : null;
+        lock (_gate)
+            return _locked.Add(directory) ? new HeldLock(this, directory) : null;
     }
 
     internal int Read(MemoryInode inode, long offset, Span<byte> destination)
@@ -181,7 +195,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             ThrowIfCrashed();
-            if (offset >= inode.Length) return 0;
+            if (offset >= inode.Length)
+                return 0;
             var count = (int)Math.Min(destination.Length, inode.Length - offset);
             inode.Bytes.Slice((int)offset, count).CopyTo(destination);
             return count;
@@ -197,10 +212,13 @@ public sealed class FaultyFileSystem : IWalFileSystem
             var growth = offset + source.Length - Math.Max(offset, inode.Length);
             var fitting = growth <= room ? source.Length : (int)Math.Max(0, source.Length - (growth - room));
             var untilCrash = (int)Math.Min(fitting, CrashAtByte - BytesWritten);
-            if (untilCrash > 0) inode.Write((int)offset, source[..untilCrash]);
+            if (untilCrash > 0)
+                inode.Write((int)offset, source[..untilCrash]);
             BytesWritten += untilCrash;
-            if (BytesWritten >= CrashAtByte) Crash();
-            if (fitting < source.Length) throw new DiskFullException(path, "no space left on the simulated disk");
+            if (BytesWritten >= CrashAtByte)
+                Crash();
+            if (fitting < source.Length)
+                throw new DiskFullException(path, "no space left on the simulated disk");
         }
     }
 
@@ -209,7 +227,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(kind, path);
-            if (length - inode.Length > FreeBytes(path)) throw new DiskFullException(path, "no space left on the simulated disk");
+            if (length - inode.Length > FreeBytes(path))
+                throw new DiskFullException(path, "no space left on the simulated disk");
             inode.SetLength((int)length);
         }
     }
@@ -228,8 +247,10 @@ public sealed class FaultyFileSystem : IWalFileSystem
                 throw;
             }
 
-            if (isLate) _late = inode;
-            else inode.Sync();
+            if (isLate)
+                _late = inode;
+            else
+                inode.Sync();
         }
     }
 
@@ -259,7 +280,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     private void ThrowIfCrashed()
     {
-        if (Crashed) throw new SimulatedCrashException();
+        if (Crashed)
+            throw new SimulatedCrashException();
     }
 
     private static IEnumerable<MemoryInode> Inodes(MemoryDirectory directory) =>
@@ -274,17 +296,20 @@ public sealed class FaultyFileSystem : IWalFileSystem
         return node;
     }
 
-    private MemoryDirectory Directory(string path) => TryFind(path) as MemoryDirectory ?? throw new DirectoryNotFoundException(path);
+    private MemoryDirectory Directory(string path) =>
+        TryFind(path) as MemoryDirectory ?? throw new DirectoryNotFoundException(path);
 
     private MemoryDirectory Parent(string path) => Directory(Path.GetDirectoryName(path) ?? "/");
 
-    private MemoryInode File(string path) => TryFind(path) as MemoryInode ?? throw new FileNotFoundException(path, path);
+    private MemoryInode File(string path) =>
+        TryFind(path) as MemoryInode ?? throw new FileNotFoundException(path, path);
 
     private sealed class HeldLock(FaultyFileSystem disk, string directory) : IDisposable
     {
         public void Dispose()
         {
-            lock (disk._gate) disk._locked.Remove(directory);
+            lock (disk._gate)
+                disk._locked.Remove(directory);
         }
     }
 }

@@ -1,6 +1,8 @@
 namespace GrainDb.Simulation.Disks;
 
-/// <summary>The names in one directory, as seen and as durable. Each change of a name survives a power loss for itself, or not.</summary>
+/// <summary>
+/// The names in one directory, as seen and as durable. Each change of a name survives a power loss for itself, or not.
+/// </summary>
 internal sealed class MemoryDirectory
 {
     private readonly List<Action<SortedDictionary<string, object>>> _unsynced = [];
@@ -17,7 +19,8 @@ internal sealed class MemoryDirectory
         var node = Names[from];
         Change(names =>
         {
-            if (names.TryGetValue(from, out var present) && ReferenceEquals(present, node)) names.Remove(from);
+            if (names.TryGetValue(from, out var present) && ReferenceEquals(present, node))
+                names.Remove(from);
             names[to] = node;
         });
     }
@@ -34,20 +37,24 @@ internal sealed class MemoryDirectory
         var names = new SortedDictionary<string, object>(_durable, StringComparer.Ordinal);
         foreach (var change in _unsynced)
         {
-            if (outcome.KeepsMetadata()) change(names);
+            if (outcome.KeepsMetadata())
+                change(names);
         }
 
         var restarted = new MemoryDirectory();
-        foreach (var (name, node) in names) restarted.Names[name] = Restart(node, outcome, inodes);
+        foreach (var (name, node) in names)
+            restarted.Names[name] = Restart(node, outcome, inodes);
         restarted.Sync();
         return restarted;
     }
 
     private static object Restart(object node, CrashOutcome outcome, Dictionary<MemoryInode, MemoryInode> inodes)
     {
-        if (node is MemoryDirectory directory) return directory.AfterPowerLoss(outcome, inodes);
+        if (node is MemoryDirectory directory)
+            return directory.AfterPowerLoss(outcome, inodes);
         var inode = (MemoryInode)node;
-        if (!inodes.TryGetValue(inode, out var restarted)) inodes[inode] = restarted = inode.AfterPowerLoss(outcome);
+        if (!inodes.TryGetValue(inode, out var restarted))
+            inodes[inode] = restarted = inode.AfterPowerLoss(outcome);
         return restarted;
     }
 

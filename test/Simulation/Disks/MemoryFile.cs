@@ -17,13 +17,15 @@ internal sealed class MemoryFile(FaultyFileSystem disk, string path, MemoryInode
 
     public void Preallocate(long length)
     {
-        if (length > inode.Length) disk.SetLength(inode, path, length, DiskOperationKind.Preallocate);
+        if (length > inode.Length)
+            disk.SetLength(inode, path, length, DiskOperationKind.Preallocate);
     }
 
     public void SetLength(long length) => disk.SetLength(inode, path, length, DiskOperationKind.SetLength);
 
     /// <summary>Makes what was written durable; two deliberate errors acknowledge it before it is.</summary>
-    public void SyncData() => disk.Sync(inode, path, isLate: ReplicationFaults.AckBeforeSync || EventualFaults.AckBeforeSync);
+    public void SyncData() =>
+        disk.Sync(inode, path, isLate: ReplicationFaults.AckBeforeSync || EventualFaults.AckBeforeSync);
 
     public void Sync() => disk.Sync(inode, path);
 

@@ -27,7 +27,8 @@ internal sealed class MemoryInode
 
     public void Sync()
     {
-        foreach (var change in _unsynced.Where(c => !c.Dropped)) change.Apply(_durable);
+        foreach (var change in _unsynced.Where(c => !c.Dropped))
+            change.Apply(_durable);
         _unsynced.RemoveAll(c => !c.Dropped);
     }
 
@@ -37,7 +38,8 @@ internal sealed class MemoryInode
     public void FlipBit(int offset, int bit)
     {
         _seen.Bytes[offset] ^= (byte)(1 << bit);
-        if (offset < _durable.Length) _durable.Bytes[offset] ^= (byte)(1 << bit);
+        if (offset < _durable.Length)
+            _durable.Bytes[offset] ^= (byte)(1 << bit);
     }
 
     public MemoryInode AfterPowerLoss(CrashOutcome outcome)
@@ -47,15 +49,20 @@ internal sealed class MemoryInode
         {
             if (change.Bytes is null)
             {
-                if (outcome.KeepsMetadata()) change.Apply(content);
+                if (outcome.KeepsMetadata())
+                    change.Apply(content);
                 continue;
             }
 
-            for (var done = 0; done < change.Bytes.Length;)
+            for (var done = 0; done < change.Bytes.Length; )
             {
-                var share = Math.Min(change.Bytes.Length - done, SectorBytes - ((change.Position + done) % SectorBytes));
+                var share = Math.Min(
+                    change.Bytes.Length - done,
+                    SectorBytes - ((change.Position + done) % SectorBytes)
+                );
                 var kept = outcome.KeptBytes(share);
-                if (kept > 0) content.Write(change.Position + done, change.Bytes.AsSpan(done, kept));
+                if (kept > 0)
+                    content.Write(change.Position + done, change.Bytes.AsSpan(done, kept));
                 done += share;
             }
         }
@@ -69,8 +76,10 @@ internal sealed class MemoryInode
 
         public void Apply(Content content)
         {
-            if (Bytes is null) content.SetLength(Position);
-            else content.Write(Position, Bytes);
+            if (Bytes is null)
+                content.SetLength(Position);
+            else
+                content.Write(Position, Bytes);
         }
     }
 
@@ -84,14 +93,17 @@ internal sealed class MemoryInode
 
         public void Write(int offset, ReadOnlySpan<byte> bytes)
         {
-            if (offset + bytes.Length > Length) SetLength(offset + bytes.Length);
+            if (offset + bytes.Length > Length)
+                SetLength(offset + bytes.Length);
             bytes.CopyTo(_array.AsSpan(offset));
         }
 
         public void SetLength(int length)
         {
-            if (length > _array.Length) Array.Resize(ref _array, length);
-            if (length < Length) _array.AsSpan(length, Length - length).Clear();
+            if (length > _array.Length)
+                Array.Resize(ref _array, length);
+            if (length < Length)
+                _array.AsSpan(length, Length - length).Clear();
             Length = length;
         }
 

@@ -8,7 +8,10 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Eventual;
 
-/// <summary>One client: reads and writes a few keys through any node, with the contexts that it was given, and records what it was told.</summary>
+/// <summary>
+/// One client: reads and writes a few keys through any node, with the contexts that it was given, and records what it
+/// was told.
+/// </summary>
 internal sealed class EventualClient
 {
     public static readonly string[] Keys = ["a", "b", "c", "d"];
@@ -62,7 +65,9 @@ internal sealed class EventualClient
             else
                 await WriteAsync(key);
             var pause = new TaskCompletionSource();
-            _cluster.World.Schedule(_cluster.Profile.LongestPause * _random.NextDouble(), _process, () => pause.TrySetResult());
+            _cluster.World.Schedule(_cluster.Profile.LongestPause * _random.NextDouble(), _process, () =>
+                pause.TrySetResult()
+            );
             await pause.Task;
         }
 
@@ -75,9 +80,15 @@ internal sealed class EventualClient
         var level = AnyLevel();
         var began = _cluster.World.Now;
         var result = await _cluster.Network.CallAsync(
-            _process, node.Name, $"read {key}",
-            async () => await node.ReadAsync(Encoding.UTF8.GetBytes(key), level) ?? EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "")),
-            _cluster.Profile.Patience, mayRepeat: false);
+            _process,
+            node.Name,
+            $"read {key}",
+            async () =>
+                await node.ReadAsync(Encoding.UTF8.GetBytes(key), level)
+                ?? EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "")),
+            _cluster.Profile.Patience,
+            mayRepeat: false
+        );
         if (result is not { Failure: null })
             return;
         Succeeded++;
@@ -88,13 +99,18 @@ internal sealed class EventualClient
 
     private async Task WriteAsync(string key)
     {
-        var seen = _random.NextDouble() < _cluster.Profile.InformedShare && _seen.TryGetValue(key, out var context) ? context : CausalContext.None;
+        var seen =
+            _random.NextDouble() < _cluster.Profile.InformedShare && _seen.TryGetValue(key, out var context)
+                ? context
+                : CausalContext.None;
         var delete = seen != CausalContext.None && _random.NextDouble() < _cluster.Profile.DeleteShare;
         var write = new EventualWrite
         {
             Key = Encoding.UTF8.GetBytes(key),
             Kind = delete ? EventualWriteKind.Delete : EventualWriteKind.Put,
-            Value = delete ? default : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}")),
+            Value = delete
+                ? default
+                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}")),
             Context = seen == CausalContext.None ? default : seen.Encode(),
         };
         var level = AnyLevel();
@@ -111,16 +127,29 @@ internal sealed class EventualClient
     {
         var policy = _cluster.Profile.Policy;
         var deletes = _random.Next(12) == 0;
-        var removes = deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _cluster.Profile.DeleteShare);
-        var seen = removes && _random.NextDouble() < _cluster.Profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
-        string[] names = policy == ConflictPolicy.Register ? [""] : [.. Names.OrderBy(_ => _random.Next()).Take(1 + _random.Next(2))];
-        var value = policy == ConflictPolicy.ObservedRemoveSet || removes ? default : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"));
-        var action = removes ? CrdtAction.Remove : policy == ConflictPolicy.ObservedRemoveSet ? CrdtAction.Add : CrdtAction.Set;
+        var removes =
+            deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _cluster.Profile.DeleteShare);
+        var seen =
+            removes && _random.NextDouble() < _cluster.Profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
+        string[] names =
+            policy == ConflictPolicy.Register
+                ? [""]
+                : [.. Names.OrderBy(_ => _random.Next()).Take(1 + _random.Next(2))];
+        var value =
+            policy == ConflictPolicy.ObservedRemoveSet || removes
+                ? default
+                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"));
+        var action =
+            removes ? CrdtAction.Remove
+            : policy == ConflictPolicy.ObservedRemoveSet ? CrdtAction.Add
+            : CrdtAction.Set;
         var write = new EventualWrite
         {
             Key = Encoding.UTF8.GetBytes(key),
             Kind = deletes ? EventualWriteKind.Delete : EventualWriteKind.Operate,
-            Operation = deletes ? null : new(action, 0, [.. names.Select(name => new CrdtField(Encoding.UTF8.GetBytes(name), value))]),
+            Operation = deletes
+                ? null
+                : new(action, 0, [.. names.Select(name => new CrdtField(Encoding.UTF8.GetBytes(name), value))]),
             Context = seen is null ? default : seen.Encode(),
         };
         var level = AnyLevel();
@@ -130,7 +159,12 @@ internal sealed class EventualClient
         if (result is { Failure: null })
         {
             Succeeded++;
-            _history.Fields.Acknowledge(operation, result, ContextOf(key, result.Context).Seen, Majorities.Of(level, _region));
+            _history.Fields.Acknowledge(
+                operation,
+                result,
+                ContextOf(key, result.Context).Seen,
+                Majorities.Of(level, _region)
+            );
         }
         else if (result is { Failure.Outcome: Outcome.NotApplied })
         {
@@ -141,16 +175,35 @@ internal sealed class EventualClient
     private async Task IncrementAsync(string key)
     {
         var by = 1 + (long)_random.Next(9);
-        var write = new EventualWrite { Key = Encoding.UTF8.GetBytes(key), Kind = EventualWriteKind.Operate, Operation = CrdtOperation.Increment(by) };
+        var write = new EventualWrite
+        {
+            Key = Encoding.UTF8.GetBytes(key),
+            Kind = EventualWriteKind.Operate,
+            Operation = CrdtOperation.Increment(by),
+        };
         var level = _cluster.Profile.LosesDisks ? Majority : AnyLevel();
-        var stamp = _cluster.Profile.Repeats ? new IdempotencyStamp(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"), (UInt128)by, default) : null;
+        var stamp = _cluster.Profile.Repeats
+            ? new IdempotencyStamp(
+                string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"),
+                (UInt128)by,
+                default
+            )
+            : null;
         var result = await SendAsync(write, level, stamp);
 
         // Whoever does not know asks again, and now and then somebody does who knows.
-        for (var again = 0; stamp is not null && again < MaxRepeats && (result is not { Failure: null } || _random.Next(4) == 0); again++)
+        for (
+            var again = 0;
+            stamp is not null && again < MaxRepeats && (result is not { Failure: null } || _random.Next(4) == 0);
+            again++
+        )
         {
             var later = await SendAsync(write, level, stamp);
-            result = result is { Failure: null } || (result is not { Failure.Outcome: Outcome.NotApplied } && later is not { Failure: null }) ? result : later;
+            result =
+                result is { Failure: null }
+                || (result is not { Failure.Outcome: Outcome.NotApplied } && later is not { Failure: null })
+                    ? result
+                    : later;
         }
 
         Succeeded += result is { Failure: null } ? 1 : 0;
@@ -158,16 +211,27 @@ internal sealed class EventualClient
             _history.Increment(key, by, isKnown: result is { Failure: null });
     }
 
-    private Task<EventualWriteResult?> SendAsync(EventualWrite write, EventualLevel level, IdempotencyStamp? stamp = null)
+    private Task<EventualWriteResult?> SendAsync(
+        EventualWrite write,
+        EventualLevel level,
+        IdempotencyStamp? stamp = null
+    )
     {
         var node = AnyNode();
         return _cluster.Network.CallAsync(
-            _process, node.Name, $"{write.Kind}", () => new ValueTask<EventualWriteResult>(node.WriteAsync(write, level, stamp)), _cluster.Profile.Patience,
-            mayRepeat: false);
+            _process,
+            node.Name,
+            $"{write.Kind}",
+            () => new ValueTask<EventualWriteResult>(node.WriteAsync(write, level, stamp)),
+            _cluster.Profile.Patience,
+            mayRepeat: false
+        );
     }
 
     private static CausalContext ContextOf(string key, ReadOnlyMemory<byte> encoded) =>
-        CausalContext.TryDecode(encoded, Encoding.UTF8.GetBytes(key), out var context, out var problem) ? context : throw new InvalidOperationException(problem);
+        CausalContext.TryDecode(encoded, Encoding.UTF8.GetBytes(key), out var context, out var problem)
+            ? context
+            : throw new InvalidOperationException(problem);
 
     private EventualNode AnyNode()
     {
@@ -175,12 +239,13 @@ internal sealed class EventualClient
         return _cluster.Nodes[(_region * perRegion) + _random.Next(perRegion)];
     }
 
-    private EventualLevel AnyLevel() => _random.Next(_cluster.Profile.Regions == 1 ? 6 : 10) switch
-    {
-        0 => EventualLevel.One,
-        1 => EventualLevel.All,
-        6 => EventualLevel.Quorum,
-        > 6 => EventualLevel.Each,
-        _ => Majority,
-    };
+    private EventualLevel AnyLevel() =>
+        _random.Next(_cluster.Profile.Regions == 1 ? 6 : 10) switch
+        {
+            0 => EventualLevel.One,
+            1 => EventualLevel.All,
+            6 => EventualLevel.Quorum,
+            > 6 => EventualLevel.Each,
+            _ => Majority,
+        };
 }

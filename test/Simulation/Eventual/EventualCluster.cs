@@ -24,12 +24,33 @@ internal sealed class EventualCluster
         World = world;
         Profile = profile;
         _random = world.NewRandom("cluster");
-        Options = new EventualOptions { BytesPerSecond = 64 << 20, MaxBatchBytes = 400, MaxLeafBytes = 20, MaxTreeNodes = 8 };
+        Options = new EventualOptions
+        {
+            BytesPerSecond = 64 << 20,
+            MaxBatchBytes = 400,
+            MaxLeafBytes = 20,
+            MaxTreeNodes = 8,
+        };
         Network = new SimulatedNetwork(world, answer => $"{answer}") { Faults = profile.Network };
         var perRegion = profile.Regions == 1 ? 5 : 4;
-        _nodes = [.. Enumerable.Range(0, profile.Regions * perRegion).Select(index => new EventualNode(this, $"node{index + 1}") { Region = index / perRegion })];
+        _nodes =
+        [
+            .. Enumerable
+                .Range(0, profile.Regions * perRegion)
+                .Select(index => new EventualNode(this, $"node{index + 1}") { Region = index / perRegion }),
+        ];
         _regions = profile.Regions == 1 ? null : _nodes.ToDictionary(node => node.Name, node => $"region{node.Region}");
-        Publish(ConfigurationOf(1, [.. _nodes.Where((_, index) => index % perRegion < 3).Select(node => new ReplicaDescriptor(node.Name, NewId()))]), atOnce: true);
+        Publish(
+            ConfigurationOf(
+                1,
+                [
+                    .. _nodes
+                        .Where((_, index) => index % perRegion < 3)
+                        .Select(node => new ReplicaDescriptor(node.Name, NewId())),
+                ]
+            ),
+            atOnce: true
+        );
         foreach (var node in _nodes)
             node.Start();
         foreach (var member in Newest.Members)
@@ -69,13 +90,21 @@ internal sealed class EventualCluster
     private TimeSpan TroubleInterval => TimeSpan.FromMilliseconds(200 + _random.Next(1500));
 
     /// <summary>Whether every replica of the newest configuration is up and counts.</summary>
-    public bool IsWhole => Newest.All.All(replica => Node(replica.Node).Find(replica.Id) is { Standing: { NeedsRepair: false, IsJoined: true } });
+    public bool IsWhole =>
+        Newest.All.All(replica =>
+            Node(replica.Node).Find(replica.Id) is { Standing: { NeedsRepair: false, IsJoined: true } }
+        );
 
     public EventualNode Node(string name) => _nodes.First(node => node.Name == name);
 
     /// <summary>Whether one node takes another one for live.</summary>
     public bool Reaches(string from, string to) =>
-        Node(to).IsUp && (_unreachable is not { } away || !AreThingsBreaking || (Node(from).Region == away) == (Node(to).Region == away));
+        Node(to).IsUp
+        && (
+            _unreachable is not { } away
+            || !AreThingsBreaking
+            || (Node(from).Region == away) == (Node(to).Region == away)
+        );
 
     public Guid NewId() => new(++_ids * 7919, 0, 0, [0, 0, 0, 0, 0, 0, (byte)(_ids >> 8), (byte)_ids]);
 
@@ -98,14 +127,22 @@ internal sealed class EventualCluster
 
     /// <summary>All replicas are equal, and nothing is left to do.</summary>
     public bool IsAtRest() =>
-        IsWhole && !Newest.IsJoint
+        IsWhole
+        && !Newest.IsJoint
         && _nodes.TrueForAll(node => node is { IsUp: true, Hints: { Count: 0, Lost.Count: 0 } })
-        && Newest.Members.Select(member => Node(member.Node).Find(member.Id)!.GetFigures().Root).Distinct().Count() == 1;
+        && Newest.Members.Select(member => Node(member.Node).Find(member.Id)!.GetFigures().Root).Distinct().Count()
+            == 1;
 
-    public string Describe() => string.Join('\n', _nodes.Select(node =>
-        $"  {node.Name} {(node.IsUp ? "up" : "down")} hints {node.Hints?.Count} lost {node.Hints?.Lost.Count} view {node.View.Version} "
-        + $"{string.Join(' ', node.Replicas.Select(replica => $"{replica.Id.ToString("N")[^4..]} {replica.Standing} {replica.GetFigures().Root:x}"))}"))
-        + $"\n  newest {Newest.Version}: {string.Join<ReplicaDescriptor>(' ', Newest.Members)} → {string.Join<ReplicaDescriptor>(' ', Newest.Incoming)}";
+    public string Describe() =>
+        string.Join(
+            '\n',
+            _nodes.Select(node =>
+                $"  {node.Name} {(node.IsUp ? "up" : "down")} hints {node.Hints?.Count} lost {node.Hints?.Lost.Count} view {node.View.Version} "
+                + $"{string.Join(' ', node.Replicas.Select(replica => $"{replica.Id.ToString("N")[^4..]} {replica.Standing} {replica.GetFigures().Root:x}"))}"
+            )
+        )
+        + $"\n  newest {Newest.Version}: {string.Join<ReplicaDescriptor>(' ', Newest.Members)} → "
+        + $"{string.Join<ReplicaDescriptor>(' ', Newest.Incoming)}";
 
     private void Trouble()
     {
@@ -127,7 +164,12 @@ internal sealed class EventualCluster
                     Cut(node.Name, each.Name, bothWays: true);
                 break;
             // A hint is one copy of what it was counted for: with two disks lost there may be none.
-            case 5 when Profile.LosesDisks && (!Profile.Sloppy || LostDisks == 0) && IsWhole && !Newest.IsJoint && Newest.Members.Any(member => member.Node == node.Name):
+            case 5
+                when Profile.LosesDisks
+                    && (!Profile.Sloppy || LostDisks == 0)
+                    && IsWhole
+                    && !Newest.IsJoint
+                    && Newest.Members.Any(member => member.Node == node.Name):
                 LoseDisk(node);
                 break;
             case 6 when Profile.Moves:
@@ -154,7 +196,10 @@ internal sealed class EventualCluster
         if (!AreThingsBreaking)
             return;
         var (region, noticed) = (_random.Next(Profile.Regions), TimeSpan.FromMilliseconds(_random.Next(700)));
-        var links = _nodes.SelectMany(_ => _nodes, (from, to) => (From: from, To: to)).Where(link => (link.From.Region == region) != (link.To.Region == region)).ToList();
+        var links = _nodes
+            .SelectMany(_ => _nodes, (from, to) => (From: from, To: to))
+            .Where(link => (link.From.Region == region) != (link.To.Region == region))
+            .ToList();
         links.ForEach(link => Network.Cut(link.From.Name, link.To.Name));
         Later(noticed, () => _unreachable = region);
         Later(noticed + (TroubleInterval * 3), () =>
@@ -166,7 +211,10 @@ internal sealed class EventualCluster
     }
 
     private PartitionConfiguration ConfigurationOf(long version, ReplicaDescriptor[] members) =>
-        new(version, members, [], [.. _nodes.Select(node => node.Name).Except(members.Select(member => member.Node))]) { Regions = _regions };
+        new(version, members, [], [.. _nodes.Select(node => node.Name).Except(members.Select(member => member.Node))])
+        {
+            Regions = _regions,
+        };
 
     private void Cut(string from, string to, bool bothWays)
     {
@@ -208,7 +256,14 @@ internal sealed class EventualCluster
         if (Array.Find(Newest.Members, member => lost.Contains(member.Id)) is not { } old)
             return;
         var replacement = old with { Id = NewId() };
-        Publish(Newest with { Version = Newest.Version + 1, Members = [.. Newest.Members.Select(member => member == old ? replacement : member)] }, atOnce: false);
+        Publish(
+            Newest with
+            {
+                Version = Newest.Version + 1,
+                Members = [.. Newest.Members.Select(member => member == old ? replacement : member)],
+            },
+            atOnce: false
+        );
         node.View = Newest;
         node.Plan(replacement.Id, ReplicaStanding.Later);
     }
@@ -229,7 +284,8 @@ internal sealed class EventualCluster
                 Incoming = [.. Newest.Members.Select((member, index) => index == leaving ? newcomer : member)],
                 Fallbacks = [.. Newest.Fallbacks.Where(node => node != to)],
             },
-            atOnce: false);
+            atOnce: false
+        );
         Node(to).View = Newest;
         Node(to).Plan(newcomer.Id, ReplicaStanding.Later);
     }
@@ -237,12 +293,21 @@ internal sealed class EventualCluster
     /// <summary>Ends a move when the newcomer is repaired.</summary>
     public void FinishMove()
     {
-        if (Newest.IsJoint && Newest.Incoming.All(member => Node(member.Node).Find(member.Id) is { Standing.NeedsRepair: false }))
+        if (
+            Newest.IsJoint
+            && Newest.Incoming.All(member => Node(member.Node).Find(member.Id) is { Standing.NeedsRepair: false })
+        )
         {
             Moves++;
             var gone = Newest.Members.Except(Newest.Incoming).ToList();
             var coordinators = IdempotencyCoordinator.After(Newest, Newest.Incoming);
-            Publish(ConfigurationOf(Newest.Version + 1, Newest.Incoming) with { Coordinators = coordinators }, atOnce: !AreThingsBreaking);
+            Publish(
+                ConfigurationOf(Newest.Version + 1, Newest.Incoming) with
+                {
+                    Coordinators = coordinators,
+                },
+                atOnce: !AreThingsBreaking
+            );
             foreach (var replica in gone)
                 Later(TimeSpan.FromSeconds(3), () => Node(replica.Node).Leave(replica.Id));
         }
@@ -257,13 +322,21 @@ internal sealed class EventualCluster
         Newest = configuration;
         foreach (var node in _nodes)
         {
-            Later(atOnce ? TimeSpan.Zero : TimeSpan.FromMilliseconds(_random.Next(4000)), () => node.View = node.View.Version < configuration.Version ? configuration : node.View);
+            Later(atOnce ? TimeSpan.Zero : TimeSpan.FromMilliseconds(_random.Next(4000)), () =>
+                node.View = node.View.Version < configuration.Version ? configuration : node.View
+            );
             if (node.View is null)
                 node.View = configuration;
         }
     }
 
-    private CrashOutcome Outcome() => _random.Next(3) switch { 0 => CrashOutcome.LoseUnsynced, 1 => CrashOutcome.KeepUnsynced, _ => CrashOutcome.Random(_random.Next()) };
+    private CrashOutcome Outcome() =>
+        _random.Next(3) switch
+        {
+            0 => CrashOutcome.LoseUnsynced,
+            1 => CrashOutcome.KeepUnsynced,
+            _ => CrashOutcome.Random(_random.Next()),
+        };
 
     private void Later(TimeSpan delay, Action action) => World.Schedule(delay, owner: null, action);
 }

@@ -6,13 +6,19 @@ internal enum EventualCourse
     /// <summary>None: chance.</summary>
     None,
 
-    /// <summary>What two of three hold is held by one when another has lost its disk, and that one cannot be reached: the one that began again must not speak for it.</summary>
+    /// <summary>
+    /// What two of three hold is held by one when another has lost its disk, and that one cannot be reached: the one
+    /// that began again must not speak for it.
+    /// </summary>
     LostWitness,
 
     /// <summary>A coordinator that reached nobody but those who keep hints loses its disk.</summary>
     LostCoordinator,
 
-    /// <summary>A partition moves; before the move ends only replicas that leave, or are not reached afterwards, can be written to.</summary>
+    /// <summary>
+    /// A partition moves; before the move ends only replicas that leave, or are not reached afterwards, can be written
+    /// to.
+    /// </summary>
     CutOffMove,
 
     /// <summary>Messages are late, and everybody wants the same keys.</summary>
@@ -24,6 +30,9 @@ internal enum EventualCourse
     /// <summary>All machines stop at once, again and again.</summary>
     PowerLoss,
 
-    /// <summary>Chance, with three replicas in each of two or three regions that are cut off from each other again and again. Only on request.</summary>
+    /// <summary>
+    /// Chance, with three replicas in each of two or three regions that are cut off from each other again and again.
+    /// Only on request.
+    /// </summary>
     Regions,
 }

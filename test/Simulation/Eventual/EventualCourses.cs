@@ -30,14 +30,19 @@ internal sealed class EventualCourses
             if (!await UntilAsync(() => _cluster is { IsWhole: true, Newest.IsJoint: false }))
                 continue;
             await DelayAsync(_random.Next(500));
-            List<EventualNode> members = [.. _cluster.Newest.Members.Select(member => _cluster.Node(member.Node)).OrderBy(_ => _random.Next())];
-            await (_cluster.Profile.Course switch
-            {
-                EventualCourse.LostWitness => LostWitnessAsync(members),
-                EventualCourse.LostCoordinator => LostCoordinatorAsync(members),
-                EventualCourse.PowerLoss => PowerLossAsync(),
-                _ => CutOffMoveAsync(),
-            });
+            List<EventualNode> members =
+            [
+                .. _cluster.Newest.Members.Select(member => _cluster.Node(member.Node)).OrderBy(_ => _random.Next()),
+            ];
+            await (
+                _cluster.Profile.Course switch
+                {
+                    EventualCourse.LostWitness => LostWitnessAsync(members),
+                    EventualCourse.LostCoordinator => LostCoordinatorAsync(members),
+                    EventualCourse.PowerLoss => PowerLossAsync(),
+                    _ => CutOffMoveAsync(),
+                }
+            );
         }
     }
 
@@ -84,7 +89,13 @@ internal sealed class EventualCourses
         var before = _cluster.Newest;
         if (!before.IsJoint || !await UntilAsync(() => _cluster.IsWhole))
             return;
-        List<EventualNode> staying = [.. before.Members.Intersect(before.Incoming).Select(member => _cluster.Node(member.Node)).OrderBy(_ => _random.Next())];
+        List<EventualNode> staying =
+        [
+            .. before
+                .Members.Intersect(before.Incoming)
+                .Select(member => _cluster.Node(member.Node))
+                .OrderBy(_ => _random.Next()),
+        ];
         var leaving = _cluster.Node(before.Members.Except(before.Incoming).Single().Node);
         foreach (var node in _cluster.Nodes.Where(node => node != staying[0] && node != leaving))
         {

@@ -8,7 +8,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Eventual;
 
 /// <summary>
-/// What the clients did and were told, and what of it must hold. Knows nothing of replicas: it judges by contexts, which say what a writer had seen.
+/// What the clients did and were told, and what of it must hold. Knows nothing of replicas: it judges by contexts,
+/// which say what a writer had seen.
 /// </summary>
 internal sealed class EventualHistory(World world, EventualProfile profile)
 {
@@ -28,14 +29,26 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     /// <param name="Seen">What its writer had seen.</param>
     /// <param name="Time">When it was acknowledged.</param>
     /// <param name="Reached">The majorities that have it.</param>
-    /// <param name="Deletes">Whether it is a tombstone, which may be forgotten: then what it superseded must not be there.</param>
-    private sealed record Acknowledged(string Key, Dot Dot, VersionVector Seen, long Time, Majorities Reached, bool Deletes);
+    /// <param name="Deletes">
+    /// Whether it is a tombstone, which may be forgotten: then what it superseded must not be there.
+    /// </param>
+    private sealed record Acknowledged(
+        string Key,
+        Dot Dot,
+        VersionVector Seen,
+        long Time,
+        Majorities Reached,
+        bool Deletes
+    );
 
     public int Writes => _acknowledged.Count;
 
     public int Reads { get; private set; }
 
-    /// <summary>A write is about to be made; it may take the place of whatever its context has seen from now on, whatever its client is told.</summary>
+    /// <summary>
+    /// A write is about to be made; it may take the place of whatever its context has seen from now on, whatever its
+    /// client is told.
+    /// </summary>
     public void Attempt(string key, VersionVector seen, bool deletes)
     {
         _attempted[key] = _attempted.GetValueOrDefault(key, VersionVector.Empty).Join(seen);
@@ -43,8 +56,13 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             _deleted.Add(key);
     }
 
-    public void Acknowledge(string key, EventualWriteResult result, VersionVector seen, Majorities reached, bool deletes) =>
-        _acknowledged.Add(new(key, result.Dot, seen, world.Now, reached, deletes));
+    public void Acknowledge(
+        string key,
+        EventualWriteResult result,
+        VersionVector seen,
+        Majorities reached,
+        bool deletes
+    ) => _acknowledged.Add(new(key, result.Dot, seen, world.Now, reached, deletes));
 
     public void Increment(string key, long by, bool isKnown) => _increments.Add((key, by, isKnown));
 
@@ -61,7 +79,11 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
         Note(key, set);
         if (profile.Sloppy || reached.IsNone || profile.Policy == ConflictPolicy.Counter)
             return;
-        foreach (var write in _acknowledged.Where(write => write.Key == key && write.Reached.Overlaps(reached) && !write.Deletes && write.Time < began))
+        foreach (
+            var write in _acknowledged.Where(write =>
+                write.Key == key && write.Reached.Overlaps(reached) && !write.Deletes && write.Time < began
+            )
+        )
             CheckVisible(set, key, write.Dot, "was acknowledged by a majority");
         var shown = _shown.TryGetValue(key, out var before) ? before : _shown[key] = [];
         foreach (var (dot, time, stored) in shown)
@@ -70,9 +92,18 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
                 CheckVisible(set, key, dot, "was read from a majority");
         }
 
-        foreach (var write in _acknowledged.Where(write => write.Key == key && write.Reached.Overlaps(reached) && write.Time < began && profile.Policy == ConflictPolicy.Siblings))
+        foreach (
+            var write in _acknowledged.Where(write =>
+                write.Key == key
+                && write.Reached.Overlaps(reached)
+                && write.Time < began
+                && profile.Policy == ConflictPolicy.Siblings
+            )
+        )
             CheckGone(set, write);
-        shown.AddRange(set.Siblings.Where(sibling => !sibling.IsTombstone).Select(sibling => (sibling.Dot, world.Now, reached)));
+        shown.AddRange(
+            set.Siblings.Where(sibling => !sibling.IsTombstone).Select(sibling => (sibling.Dot, world.Now, reached))
+        );
         _shown[key] = [.. shown.DistinctBy(each => (each.Dot, each.Reached))];
     }
 
@@ -95,7 +126,11 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
             return;
         }
 
-        foreach (var write in _acknowledged.Where(write => write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks)))
+        foreach (
+            var write in _acknowledged.Where(write =>
+                write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks)
+            )
+        )
         {
             if (!write.Deletes)
                 CheckVisible(set, key, write.Dot, "was acknowledged");
@@ -121,7 +156,10 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
 
     private void CheckVisible(DottedSet set, string key, Dot dot, string what)
     {
-        if (set.Siblings.Any(sibling => sibling.Dot == dot) || _attempted.GetValueOrDefault(key, VersionVector.Empty).Covers(dot))
+        if (
+            set.Siblings.Any(sibling => sibling.Dot == dot)
+            || _attempted.GetValueOrDefault(key, VersionVector.Empty).Covers(dot)
+        )
             return;
 
         // Who lost by timestamp has been seen by the winner's replica, not by its writer.
@@ -140,11 +178,18 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
 
     private void JudgeCounter(string key, Int128 value)
     {
-        var certain = _increments.Where(increment => increment.Key == key && increment.IsKnown).Sum(increment => increment.By);
+        var certain = _increments
+            .Where(increment => increment.Key == key && increment.IsKnown)
+            .Sum(increment => increment.By);
         HashSet<long> possible = [certain];
         foreach (var (_, by, _) in _increments.Where(increment => increment.Key == key && !increment.IsKnown))
             possible.UnionWith(possible.Select(sum => sum + by).ToList());
         if (!possible.Contains((long)value))
-            world.Fail(string.Create(CultureInfo.InvariantCulture, $"{key} counts {value}; {certain} are certain, and no choice of the uncertain ones gives that"));
+            world.Fail(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{key} counts {value}; {certain} are certain, and no choice of the uncertain ones gives that"
+                )
+            );
     }
 }

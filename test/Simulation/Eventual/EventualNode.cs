@@ -34,7 +34,11 @@ internal sealed class EventualNode
         _cluster = cluster;
         _random = cluster.World.NewRandom(name);
         Name = name;
-        Clocks = new ClockFaults { Rate = 1 + (0.01 * ((2 * _random.NextDouble()) - 1)), WallOffset = cluster.Profile.WallOffset * ((2 * _random.NextDouble()) - 1) };
+        Clocks = new ClockFaults
+        {
+            Rate = 1 + (0.01 * ((2 * _random.NextDouble()) - 1)),
+            WallOffset = cluster.Profile.WallOffset * ((2 * _random.NextDouble()) - 1),
+        };
         Disk = NewDisk(new FaultyFileSystem());
         _hintLog = cluster.NewId();
     }
@@ -87,13 +91,19 @@ internal sealed class EventualNode
             Process!.Run(replica.Dispose);
     }
 
-    /// <summary>A replica left the partition. As on a real node it is compared with those that stay before it is removed.</summary>
+    /// <summary>
+    /// A replica left the partition. As on a real node it is compared with those that stay before it is removed.
+    /// </summary>
     public void Leave(Guid id) => _leaving.Add(id);
 
     public void Start()
     {
         Clear();
-        var process = Process = new SimulatedProcess(_cluster.World, Name, _cluster.World.NewRandom($"{Name} at {_cluster.World.Now}"))
+        var process = Process = new SimulatedProcess(
+            _cluster.World,
+            Name,
+            _cluster.World.NewRandom($"{Name} at {_cluster.World.Now}")
+        )
         {
             Died = Clear,
             HasStopped = () => Disk.Crashed,
@@ -139,17 +149,40 @@ internal sealed class EventualNode
         Hints?.Checkpoint(CancellationToken.None);
     }
 
-    /// <summary>Carries a client's write out, at the own replica or another one; with a stamp at the one that coordinates such writes of the key.</summary>
-    public Task<EventualWriteResult> WriteAsync(EventualWrite write, EventualLevel level, IdempotencyStamp? stamp = null) =>
+    /// <summary>
+    /// Carries a client's write out, at the own replica or another one; with a stamp at the one that coordinates such
+    /// writes of the key.
+    /// </summary>
+    public Task<EventualWriteResult> WriteAsync(
+        EventualWrite write,
+        EventualLevel level,
+        IdempotencyStamp? stamp = null
+    ) =>
         new WriteForwarding(
             node => Transport.IsReachable(node),
-            async replica => replica.Node == Name
-                ? await CoordinateAsync(replica.Id, write, level, stamp)
-                : await _cluster.Network.CallAsync(
-                    Process!, replica.Node, "coordinate",
-                    () => new ValueTask<EventualWriteResult>(_cluster.Node(replica.Node).CoordinateAsync(replica.Id, write, level, stamp)),
-                    RequestPatience, mayRepeat: false)).RunAsync(
-            stamp is null ? Candidates(level) : View with { Members = [IdempotencyCoordinator.Of(View.Within(View.RegionOf(Name)), write.Key.Span)] }, Name);
+            async replica =>
+                replica.Node == Name
+                    ? await CoordinateAsync(replica.Id, write, level, stamp)
+                    : await _cluster.Network.CallAsync(
+                        Process!,
+                        replica.Node,
+                        "coordinate",
+                        () =>
+                            new ValueTask<EventualWriteResult>(
+                                _cluster.Node(replica.Node).CoordinateAsync(replica.Id, write, level, stamp)
+                            ),
+                        RequestPatience,
+                        mayRepeat: false
+                    )
+        ).RunAsync(
+            stamp is null
+                ? Candidates(level)
+                : View with
+                {
+                    Members = [IdempotencyCoordinator.Of(View.Within(View.RegionOf(Name)), write.Key.Span)],
+                },
+            Name
+        );
 
     /// <summary>Carries a client's read out, at the own replica or another one.</summary>
     public async Task<EventualReadResult?> ReadAsync(ReadOnlyMemory<byte> key, EventualLevel level)
@@ -160,9 +193,16 @@ internal sealed class EventualNode
                 return await CoordinateReadAsync(replica.Id, key, level);
             if (Transport.IsReachable(replica.Node))
                 return await _cluster.Network.CallAsync(
-                    Process!, replica.Node, "read",
-                    () => new ValueTask<EventualReadResult>(_cluster.Node(replica.Node).CoordinateReadAsync(replica.Id, key, level)), RequestPatience,
-                    mayRepeat: false);
+                    Process!,
+                    replica.Node,
+                    "read",
+                    () =>
+                        new ValueTask<EventualReadResult>(
+                            _cluster.Node(replica.Node).CoordinateReadAsync(replica.Id, key, level)
+                        ),
+                    RequestPatience,
+                    mayRepeat: false
+                );
         }
 
         return null;
@@ -172,38 +212,94 @@ internal sealed class EventualNode
     public async Task<int?> RunRoundAsync()
     {
         var view = View;
-        if (view.Members.Select(member => Find(member.Id)).FirstOrDefault(replica => replica is not null) is not { } replica)
+        if (
+            view.Members.Select(member => Find(member.Id)).FirstOrDefault(replica => replica is not null)
+            is not { } replica
+        )
             return null;
         var round = new TombstoneRound(replica, Transport, _repairs[replica.Id], view, _cluster.NewId());
-        return await round.RunAsync(Timestamp.Max, _cluster.Profile.Sloppy ? [.. _cluster.Nodes.Select(node => node.Name)] : [], CancellationToken.None);
+        return await round.RunAsync(
+            Timestamp.Max,
+            _cluster.Profile.Sloppy ? [.. _cluster.Nodes.Select(node => node.Name)] : [],
+            CancellationToken.None
+        );
     }
 
-    private static WalOptions SmallLog { get; } = WalOptions.Default with { FirstSegmentBytes = 2048, MaxSegmentBytes = 8192, MinCheckpointBytes = 16 << 10, ReservedFreeBytes = 0 };
+    private static WalOptions SmallLog { get; } =
+        WalOptions.Default with
+        {
+            FirstSegmentBytes = 2048,
+            MaxSegmentBytes = 8192,
+            MinCheckpointBytes = 16 << 10,
+            ReservedFreeBytes = 0,
+        };
 
     private static GroupCommitOptions SmallCommits { get; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
 
-    private PartitionConfiguration Candidates(EventualLevel level) => RegionRouting.Candidates(View, View.RegionOf(Name), level);
+    private PartitionConfiguration Candidates(EventualLevel level) =>
+        RegionRouting.Candidates(View, View.RegionOf(Name), level);
 
-    private async Task<EventualWriteResult> CoordinateAsync(Guid id, EventualWrite write, EventualLevel level, IdempotencyStamp? stamp) =>
+    private async Task<EventualWriteResult> CoordinateAsync(
+        Guid id,
+        EventualWrite write,
+        EventualLevel level,
+        IdempotencyStamp? stamp
+    ) =>
         Find(id) is { } replica
-            ? await new WriteCoordination(replica, Name, Transport, _cluster.Options, Clock, View, level, _cluster.Profile.Sloppy).RunAsync(write, stamp, TimeSpan.FromSeconds(1))
-            : EventualWriteResult.Failed(Interfaces.Errors.Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, "no such replica here"));
+            ? await new WriteCoordination(
+                replica,
+                Name,
+                Transport,
+                _cluster.Options,
+                Clock,
+                View,
+                level,
+                _cluster.Profile.Sloppy
+            ).RunAsync(write, stamp, TimeSpan.FromSeconds(1))
+            : EventualWriteResult.Failed(
+                Interfaces.Errors.Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, "no such replica here")
+            );
 
-    private async Task<EventualReadResult> CoordinateReadAsync(Guid id, ReadOnlyMemory<byte> key, EventualLevel level) =>
+    private async Task<EventualReadResult> CoordinateReadAsync(
+        Guid id,
+        ReadOnlyMemory<byte> key,
+        EventualLevel level
+    ) =>
         Find(id) is { } replica
-            ? await new ReadCoordination(replica, Name, Transport, _cluster.Options, Timestamps, Clock, View, level).RunAsync(key, TimeSpan.FromSeconds(1))
-            : EventualReadResult.Failed(Interfaces.Errors.Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, "no such replica here"));
+            ? await new ReadCoordination(
+                replica,
+                Name,
+                Transport,
+                _cluster.Options,
+                Timestamps,
+                Clock,
+                View,
+                level
+            ).RunAsync(key, TimeSpan.FromSeconds(1))
+            : EventualReadResult.Failed(
+                Interfaces.Errors.Failure.NotApplied(Interfaces.Errors.ErrorCode.Unavailable, "no such replica here")
+            );
 
     /// <summary>Compares the node's replicas with all others now and then.</summary>
     private async Task CareAsync()
     {
         while (true)
         {
-            await Task.Delay(_cluster.AreThingsBreaking ? _cluster.Profile.CareInterval * (0.25 + (1.5 * _random.NextDouble())) : TimeSpan.FromSeconds(1), Clock);
+            await Task.Delay(
+                _cluster.AreThingsBreaking
+                    ? _cluster.Profile.CareInterval * (0.25 + (1.5 * _random.NextDouble()))
+                    : TimeSpan.FromSeconds(1),
+                Clock
+            );
             foreach (var id in _replicas.Keys.ToList())
             {
-                if ((View.Contains(id) || _leaving.Contains(id)) && _repairs.TryGetValue(id, out var repair)
-                    && (await repair.RunAsync(View, CancellationToken.None)).IsComplete && !View.Contains(id) && _leaving.Remove(id))
+                if (
+                    (View.Contains(id) || _leaving.Contains(id))
+                    && _repairs.TryGetValue(id, out var repair)
+                    && (await repair.RunAsync(View, CancellationToken.None)).IsComplete
+                    && !View.Contains(id)
+                    && _leaving.Remove(id)
+                )
                     Remove(id);
             }
 
@@ -243,7 +339,15 @@ internal sealed class EventualNode
         {
             if (isGone)
                 throw new WalCorruptionException(directory, 0, "its files are gone");
-            var options = new EventualReplicaOptions(EventualCluster.Partition, id, directory, _cluster.Profile.Policy, _planned[id], SmallLog, SmallCommits);
+            var options = new EventualReplicaOptions(
+                EventualCluster.Partition,
+                id,
+                directory,
+                _cluster.Profile.Policy,
+                _planned[id],
+                SmallLog,
+                SmallCommits
+            );
             var replica = _replicas[id] = EventualReplica.Open(options, Disk, Timestamps, Schedule);
             _repairs[id] = new PartitionRepair(replica, Transport, _cluster.Options, Clock);
             _opened.Add(id);
@@ -251,7 +355,11 @@ internal sealed class EventualNode
     }
 
     private void Schedule(Action work) =>
-        _cluster.World.Schedule(TimeSpan.FromMicroseconds(_random.Next(20) == 0 ? _random.Next(30_000) : _random.Next(400)), Process, work);
+        _cluster.World.Schedule(
+            TimeSpan.FromMicroseconds(_random.Next(20) == 0 ? _random.Next(30_000) : _random.Next(400)),
+            Process,
+            work
+        );
 
     private void Clear()
     {
@@ -263,7 +371,10 @@ internal sealed class EventualNode
 
     private FaultyFileSystem NewDisk(FaultyFileSystem disk)
     {
-        disk.Faults = _ => _cluster.AreThingsBreaking && _cluster.Profile.Crashes && _random.NextDouble() < 0.002 ? DiskFault.Crash : DiskFault.None;
+        disk.Faults = _ =>
+            _cluster.AreThingsBreaking && _cluster.Profile.Crashes && _random.NextDouble() < 0.002
+                ? DiskFault.Crash
+                : DiskFault.None;
         return disk;
     }
 }

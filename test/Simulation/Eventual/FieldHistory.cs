@@ -7,9 +7,10 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Eventual;
 
 /// <summary>
-/// What the clients did to sets, maps and registers, and what of it must hold: a name that was written is there, with that value or a later one, unless an
-/// operation that may have seen the write took it away; what was taken away stays away; and a write that lost to a concurrent one is listed. It judges by what
-/// operations had seen, and knows nothing of replicas.
+/// What the clients did to sets, maps and registers, and what of it must hold: a name that was written is there, with
+/// that value or a later one, unless an operation that may have seen the write took it away; what was taken away stays
+/// away; and a write that lost to a concurrent one is listed. It judges by what operations had seen, and knows nothing
+/// of replicas.
 /// </summary>
 internal sealed class FieldHistory(World world, EventualProfile profile)
 {
@@ -19,17 +20,29 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
 
     private bool HasValues => profile.Policy != ConflictPolicy.ObservedRemoveSet;
 
-    /// <summary>An operation is about to be made; it may have effect from now on, whatever its client is told.</summary>
+    /// <summary>
+    /// An operation is about to be made; it may have effect from now on, whatever its client is told.
+    /// </summary>
     public void Attempt(FieldOperation operation) => _operations.Add(operation);
 
     /// <summary>It certainly had none.</summary>
     public void Refuse(FieldOperation operation) => _operations.Remove(operation);
 
-    public void Acknowledge(FieldOperation operation, EventualWriteResult result, VersionVector coordinatorSaw, Majorities reached)
+    public void Acknowledge(
+        FieldOperation operation,
+        EventualWriteResult result,
+        VersionVector coordinatorSaw,
+        Majorities reached
+    )
     {
         operation.IsAcknowledged = true;
         operation.Seen ??= coordinatorSaw;
-        (operation.Dot, operation.Timestamp, operation.Time, operation.Reached) = (result.Dot, result.Version, world.Now, reached);
+        (operation.Dot, operation.Timestamp, operation.Time, operation.Reached) = (
+            result.Dot,
+            result.Version,
+            world.Now,
+            reached
+        );
     }
 
     /// <summary>A read that began at a time.</summary>
@@ -39,7 +52,14 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
         Note(key, map);
         if (profile.Sloppy || reached.IsNone)
             return;
-        foreach (var operation in _operations.Where(operation => operation.IsAcknowledged && operation.Reached.Overlaps(reached) && operation.Key == key && operation.Time < began))
+        foreach (
+            var operation in _operations.Where(operation =>
+                operation.IsAcknowledged
+                && operation.Reached.Overlaps(reached)
+                && operation.Key == key
+                && operation.Time < began
+            )
+        )
             Check(map, operation);
         foreach (var name in map.Names.Select(Text))
         {
@@ -61,7 +81,11 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
     {
         var map = CrdtReading.Map(set);
         Note(key, map);
-        foreach (var operation in _operations.Where(operation => operation.IsAcknowledged && operation.Key == key && (!operation.Reached.IsNone || !profile.LosesDisks)))
+        foreach (
+            var operation in _operations.Where(operation =>
+                operation.IsAcknowledged && operation.Key == key && (!operation.Reached.IsNone || !profile.LosesDisks)
+            )
+        )
         {
             Check(map, operation);
             if (HasValues && !operation.Removes)
@@ -79,7 +103,10 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
         {
             if (!operation.Removes)
                 CheckVisible(map, operation.Key, name, operation.Dot, operation.Timestamp, "was acknowledged");
-            foreach (var write in map.WritesOf(Bytes(name)).Where(write => write.Dot != operation.Dot && operation.Seen!.Covers(write.Dot)))
+            foreach (
+                var write in map.WritesOf(Bytes(name))
+                    .Where(write => write.Dot != operation.Dot && operation.Seen!.Covers(write.Dot))
+            )
                 world.Fail($"{operation.Key}: {write.Dot} of '{name}' was taken away by {operation.Dot}, and is back");
         }
     }
@@ -91,7 +118,10 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
             return;
         if (_operations.Exists(operation => operation.Removes && operation.Touches(key, name) && operation.MayEnd(dot)))
             return;
-        world.Fail($"{key}: {dot} of '{name}' {what}, nobody who may have seen it removed it, and there is {(winner is { } other ? $"an earlier one, {other.Dot}" : "nothing")}");
+        world.Fail(
+            $"{key}: {dot} of '{name}' {what}, nobody who may have seen it removed it, "
+                + $"and there is {(winner is { } other ? $"an earlier one, {other.Dot}" : "nothing")}"
+        );
     }
 
     /// <summary>A write that neither stands nor was seen by a later one lost to a concurrent one.</summary>
@@ -99,9 +129,19 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
     {
         foreach (var name in write.Names!)
         {
-            if (map.WinnerOf(Bytes(name))?.Dot == write.Dot || _operations.Exists(other => other != write && other.Touches(write.Key, name) && other.MayEnd(write.Dot)))
+            if (
+                map.WinnerOf(Bytes(name))?.Dot == write.Dot
+                || _operations.Exists(other =>
+                    other != write && other.Touches(write.Key, name) && other.MayEnd(write.Dot)
+                )
+            )
                 continue;
-            if (!conflicts.Any(conflict => Text(conflict.Key) == write.Key && conflict.Losers.Any(loser => loser.Dot == write.Dot && Text(loser.Field) == name)))
+            if (
+                !conflicts.Any(conflict =>
+                    Text(conflict.Key) == write.Key
+                    && conflict.Losers.Any(loser => loser.Dot == write.Dot && Text(loser.Field) == name)
+                )
+            )
                 world.Fail($"{write.Key}: {write.Dot} of '{name}' lost to one that had not seen it, and is not listed");
         }
     }

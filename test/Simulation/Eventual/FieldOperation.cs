@@ -8,7 +8,9 @@ namespace GrainDb.Simulation.Eventual;
 /// <param name="Key">The key.</param>
 /// <param name="Names">The names; null for all that there are.</param>
 /// <param name="Removes">Whether it takes them away rather than writes them.</param>
-/// <param name="WriterSaw">What its writer said that he had seen; null when he did not say: then it went by what its coordinator had.</param>
+/// <param name="WriterSaw">
+/// What its writer said that he had seen; null when he did not say: then it went by what its coordinator had.
+/// </param>
 internal sealed record FieldOperation(string Key, IReadOnlyList<string>? Names, bool Removes, VersionVector? WriterSaw)
 {
     /// <summary>The writes that it may have taken away or the place of; null while nobody knows.</summary>

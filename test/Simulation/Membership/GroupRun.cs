@@ -9,8 +9,9 @@ using GrainDb.Simulation.Networks;
 namespace GrainDb.Simulation.Membership;
 
 /// <summary>
-/// The membership group from one seed. It begins with one node and grows. Nodes lose power, are stopped and cut off, messages are lost, and wall clocks are up
-/// to a year apart. Each leader counts the value up. No number may be acknowledged twice, no read may miss one, and the group must count again once it is left alone.
+/// The membership group from one seed. It begins with one node and grows. Nodes lose power, are stopped and cut off,
+/// messages are lost, and wall clocks are up to a year apart. Each leader counts the value up. No number may be
+/// acknowledged twice, no read may miss one, and the group must count again once it is left alone.
 /// </summary>
 internal sealed class GroupRun
 {
@@ -43,19 +44,36 @@ internal sealed class GroupRun
     public List<string> Run()
     {
         Array.ForEach(_nodes, node => node.Start());
-        _network.Faults = new LinkFaults { LossShare = 0.03, RepeatShare = 0.02, LateShare = 0.01 };
+        _network.Faults = new LinkFaults
+        {
+            LossShare = 0.03,
+            RepeatShare = 0.02,
+            LateShare = 0.01,
+        };
         for (var round = 0; round < 20; round++)
         {
             _world.RunUntil(() => false, TimeSpan.FromSeconds(_random.Next(5) == 0 ? 12 : 2 * _random.NextDouble()));
-            Harm(_nodes.FirstOrDefault(node => node.IsLeading && _random.Next(2) == 0) ?? _nodes[_random.Next(_nodes.Length)]);
+            Harm(
+                _nodes.FirstOrDefault(node => node.IsLeading && _random.Next(2) == 0)
+                    ?? _nodes[_random.Next(_nodes.Length)]
+            );
         }
 
         _network.Heal();
         _network.Faults = LinkFaults.Good;
         var before = Count;
         var size = _nodes.Length == 7 ? 5 : 3;
-        if (!_world.RunUntil(() => Count > before + 3 && _nodes.Any(node => node.IsLeading && node.Value.Voters.Voters.Length == size), TimeSpan.FromSeconds(90)))
-            _world.Fail($"the group does not count with {size} voters: {string.Join("; ", _nodes.Select(node => node.Value.Voters))}");
+        if (
+            !_world.RunUntil(
+                () =>
+                    Count > before + 3 && _nodes.Any(node => node.IsLeading && node.Value.Voters.Voters.Length == size),
+                TimeSpan.FromSeconds(90)
+            )
+        )
+            _world.Fail(
+                $"the group does not count with {size} voters: "
+                    + $"{string.Join("; ", _nodes.Select(node => node.Value.Voters))}"
+            );
         return _world.Failures;
     }
 
@@ -104,8 +122,20 @@ internal sealed class GroupRun
             var process = Process = new SimulatedProcess(run._world, Replica.Node, run._random);
             var time = new NodeClock(process, _clock, run._random);
             run._network.Attach(process);
-            process.Run(() => Value = new ReplicatedValue(
-                new ReplicatedValueOptions(Replica, "/group", IsFirst: number == 1, NewNonce, work => process.Post(_ => work(), null), time), _disk, this));
+            process.Run(() =>
+                Value = new ReplicatedValue(
+                    new ReplicatedValueOptions(
+                        Replica,
+                        "/group",
+                        IsFirst: number == 1,
+                        NewNonce,
+                        work => process.Post(_ => work(), null),
+                        time
+                    ),
+                    _disk,
+                    this
+                )
+            );
             process.Start(() => TickAsync(Value, time));
             process.Start(() => LeadAsync(Value, time));
         }
@@ -119,15 +149,20 @@ internal sealed class GroupRun
             run._world.Schedule(downFor, null, Start);
         }
 
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => CallAsync(to, request, value => value.Promise(request));
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            CallAsync(to, request, value => value.Promise(request));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => CallAsync(to, request, value => value.Append(request));
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            CallAsync(to, request, value => value.Append(request));
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => CallAsync(to, request, value => value.Fetch(request));
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            CallAsync(to, request, value => value.Fetch(request));
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => CallAsync(to, chunk, value => value.ReceiveSnapshot(chunk));
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            CallAsync(to, chunk, value => value.ReceiveSnapshot(chunk));
 
-        public void Release(ReplicaDescriptor to, ReleaseNotice notice) => _ = CallAsync(to, notice, value => value.Release(notice));
+        public void Release(ReplicaDescriptor to, ReleaseNotice notice) =>
+            _ = CallAsync(to, notice, value => value.Release(notice));
 
         private static FaultyFileSystem NewDisk()
         {
@@ -140,8 +175,15 @@ internal sealed class GroupRun
         private Guid NewNonce() => new(run._random.Next(), 0, 0, BitConverter.GetBytes(run._random.NextInt64()));
 
         private Task<T?> CallAsync<T>(ReplicaDescriptor to, object request, Func<ReplicatedValue, T?> call)
-            where T : class => run._network.CallAsync(
-                Process, to.Node, request, () => new ValueTask<T>(call(run._nodes.First(node => node.Replica == to).Value)!), TimeSpan.FromSeconds(1.5), mayRepeat: true);
+            where T : class =>
+            run._network.CallAsync(
+                Process,
+                to.Node,
+                request,
+                () => new ValueTask<T>(call(run._nodes.First(node => node.Replica == to).Value)!),
+                TimeSpan.FromSeconds(1.5),
+                mayRepeat: true
+            );
 
         /// <summary>No node is told of a leader, so replaced voters campaign too.</summary>
         private static async Task TickAsync(ReplicatedValue value, TimeProvider time)
@@ -166,8 +208,19 @@ internal sealed class GroupRun
                 run.Leaders += leader == last ? 0 : 1;
                 last = leader;
                 await CountAsync(leader);
-                List<GroupNode> nodes = [.. run._nodes.Select(node => new GroupNode(node.Replica, node.Process.IsAlive ? TimeSpan.Zero : run._world.Elapsed - node._downSince, false))];
-                if (!leader.Voters.IsJoint && GroupVoters.Choose(leader.Voters.Voters, Replica.Node, nodes) is { } wanted && await leader.ChangeVotersAsync(wanted) is null)
+                List<GroupNode> nodes =
+                [
+                    .. run._nodes.Select(node => new GroupNode(
+                        node.Replica,
+                        node.Process.IsAlive ? TimeSpan.Zero : run._world.Elapsed - node._downSince,
+                        false
+                    )),
+                ];
+                if (
+                    !leader.Voters.IsJoint
+                    && GroupVoters.Choose(leader.Voters.Voters, Replica.Node, nodes) is { } wanted
+                    && await leader.ChangeVotersAsync(wanted) is null
+                )
                     run.VoterChanges++;
             }
         }
@@ -181,7 +234,15 @@ internal sealed class GroupRun
             var count = read.Found ? BitConverter.ToInt32(read.Value.Span) : 0;
             if (count < acknowledged)
                 run._world.Fail($"{Replica.Node} read {count} after {acknowledged} was acknowledged");
-            if ((await leader.WriteAsync((byte[])[.. BitConverter.GetBytes(count + 1), .. new byte[PaddingBytes]], read.Found ? read.Version : default)).Failure is not null)
+            if (
+                (
+                    await leader.WriteAsync(
+                        (byte[])[.. BitConverter.GetBytes(count + 1), .. new byte[PaddingBytes]],
+                        read.Found ? read.Version : default
+                    )
+                ).Failure
+                is not null
+            )
                 return;
             if (!run._written.Add(count + 1))
                 run._world.Fail($"{count + 1} was acknowledged twice");

@@ -3,8 +3,9 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Networks;
 
 /// <summary>
-/// Carries messages between processes: lost, late, repeated, out of order, and not at all over a link that is cut, which may be so in one
-/// direction only. A request may be carried out although its answer is lost, or after its sender has given up.
+/// Carries messages between processes: lost, late, repeated, out of order, and not at all over a link that is cut,
+/// which may be so in one direction only. A request may be carried out although its answer is lost, or after its sender
+/// has given up.
 /// </summary>
 internal sealed class SimulatedNetwork(World world, Func<object?, string> describe)
 {
@@ -53,14 +54,24 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     /// <param name="request">What it is asked; nobody but the trace reads it.</param>
     /// <param name="handle">Runs as the process that is asked.</param>
     /// <param name="patience">After it the answer is null, whatever becomes of the request.</param>
-    /// <param name="mayRepeat">Whether the request may arrive twice; clients' requests do not, since nobody but a client sends one again.</param>
+    /// <param name="mayRepeat">
+    /// Whether the request may arrive twice; clients' requests do not, since nobody but a client sends one again.
+    /// </param>
     public Task<TAnswer?> CallAsync<TAnswer>(
-        SimulatedProcess from, string to, object request, Func<ValueTask<TAnswer>> handle, TimeSpan patience, bool mayRepeat)
+        SimulatedProcess from,
+        string to,
+        object request,
+        Func<ValueTask<TAnswer>> handle,
+        TimeSpan patience,
+        bool mayRepeat
+    )
         where TAnswer : class
     {
         var answered = new TaskCompletionSource<TAnswer?>();
         world.Schedule(patience, from, () => answered.TrySetResult(null));
-        Send(new(from.Name, to, request), onlyTo: null, mayRepeat, process => Answer(process, from, request, handle, answered));
+        Send(new(from.Name, to, request), onlyTo: null, mayRepeat, process =>
+            Answer(process, from, request, handle, answered)
+        );
         return answered.Task;
     }
 
@@ -69,12 +80,19 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         Send(new(from.Name, to, what), onlyTo: null, mayRepeat: true, _ => handle());
 
     private async void Answer<TAnswer>(
-        SimulatedProcess process, SimulatedProcess from, object request, Func<ValueTask<TAnswer>> handle, TaskCompletionSource<TAnswer?> answered)
+        SimulatedProcess process,
+        SimulatedProcess from,
+        object request,
+        Func<ValueTask<TAnswer>> handle,
+        TaskCompletionSource<TAnswer?> answered
+    )
         where TAnswer : class
     {
         var answer = await handle();
         if (process.IsAlive)
-            Send(new(process.Name, from.Name, answer, request), from, mayRepeat: true, _ => answered.TrySetResult(answer));
+            Send(new(process.Name, from.Name, answer, request), from, mayRepeat: true, _ =>
+                answered.TrySetResult(answer)
+            );
     }
 
     /// <param name="message">What is sent.</param>
@@ -87,13 +105,19 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         if (message.From != message.To && _random.NextDouble() < Faults.LossShare)
             copies--;
         for (var copy = 0; copy < copies; copy++)
-            world.Schedule(Delay(message.From == message.To) + Distance(message.From, message.To), owner: null, () => Arrive(message, onlyTo, deliver));
+            world.Schedule(Delay(message.From == message.To) + Distance(message.From, message.To), owner: null, () =>
+                Arrive(message, onlyTo, deliver)
+            );
     }
 
     private void Arrive(Message message, SimulatedProcess? onlyTo, Action<SimulatedProcess> deliver)
     {
-        if (_cut.Contains((message.From, message.To)) || !_processes.TryGetValue(message.To, out var process) || !process.IsAlive
-            || (onlyTo is not null && onlyTo != process))
+        if (
+            _cut.Contains((message.From, message.To))
+            || !_processes.TryGetValue(message.To, out var process)
+            || !process.IsAlive
+            || (onlyTo is not null && onlyTo != process)
+        )
         {
             if (world.Trace.IsOn)
                 world.Trace.Write(world, null, $"lost {message.From} → {message.To}: {Describe(message)}");
@@ -111,7 +135,9 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     }
 
     private string Describe(Message message) =>
-        message.Request is null ? describe(message.Content) : $"answer to {describe(message.Request)}: {describe(message.Content)}";
+        message.Request is null
+            ? describe(message.Content)
+            : $"answer to {describe(message.Request)}: {describe(message.Content)}";
 
     private TimeSpan Delay(bool isLocal)
     {

@@ -4,7 +4,9 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Sagas;
 
-/// <summary>One activation: does what its driver says, as the grain does, until it crashes. What it had sent goes on without it.</summary>
+/// <summary>
+/// One activation: does what its driver says, as the grain does, until it crashes. What it had sent goes on without it.
+/// </summary>
 internal sealed class SagaActivation
 {
     private readonly World _world;
@@ -16,7 +18,13 @@ internal sealed class SagaActivation
     private bool _isDriving;
     private int _timer;
 
-    public SagaActivation(World world, SagaProfile profile, SimulatedSagaLog log, SimulatedServices services, Random random)
+    public SagaActivation(
+        World world,
+        SagaProfile profile,
+        SimulatedSagaLog log,
+        SimulatedServices services,
+        Random random
+    )
     {
         (_world, _profile, _log, _services) = (world, profile, log, services);
         _driver = new SagaDriver(SagaRun.Id, random.NextDouble);
@@ -36,7 +44,10 @@ internal sealed class SagaActivation
         Drive();
     }
 
-    /// <summary>Makes a request; <paramref name="done"/> is told the verdict, or null when the caller gave up and it certainly did not happen; nothing when it may have.</summary>
+    /// <summary>
+    /// Makes a request; <paramref name="done"/> is told the verdict, or null when the caller gave up and it certainly
+    /// did not happen; nothing when it may have.
+    /// </summary>
     public void Propose(Func<Action<SagaVerdict>, SagaProposal> make, TimeSpan patience, Action<SagaVerdict?> done)
     {
         var isDecided = false;
@@ -123,17 +134,21 @@ internal sealed class SagaActivation
     private void Call(SagaAction.Call call)
     {
         var step = call.Step.Step.Name;
-        var isScheduled = _log.Rows.Exists(row => SagaJson.Decode(row.Span) switch
-        {
-            SagaEvent.StepScheduled scheduled => !call.IsUndo && scheduled.Step == step,
-            SagaEvent.UndoScheduled undo => call.IsUndo && undo.Step == step,
-            _ => false,
-        });
+        var isScheduled = _log.Rows.Exists(row =>
+            SagaJson.Decode(row.Span) switch
+            {
+                SagaEvent.StepScheduled scheduled => !call.IsUndo && scheduled.Step == step,
+                SagaEvent.UndoScheduled undo => call.IsUndo && undo.Step == step,
+                _ => false,
+            }
+        );
         if (!isScheduled)
             _world.Fail($"{step}{(call.IsUndo ? "/undo" : "")} is called and its schedule is not in the log");
         var isAnswered = false;
         _services.Send(call, result => Answer(result));
-        _world.Schedule(call.Step.Step.Timeout, null, () => Answer(new SagaCallResult(SagaCallStatus.Unknown, default, "no answer in time")));
+        _world.Schedule(call.Step.Step.Timeout, null, () =>
+            Answer(new SagaCallResult(SagaCallStatus.Unknown, default, "no answer in time"))
+        );
 
         void Answer(SagaCallResult result)
         {
@@ -154,6 +169,10 @@ internal sealed class SagaActivation
         }
 
         _services.Settle(step, isDone: action == SagaOperatorAction.Skip);
-        Propose(finished => SagaProposal.Operator(action, step, "person", "because", default, null, finished), TimeSpan.FromSeconds(1), done);
+        Propose(
+            finished => SagaProposal.Operator(action, step, "person", "because", default, null, finished),
+            TimeSpan.FromSeconds(1),
+            done
+        );
     }
 }

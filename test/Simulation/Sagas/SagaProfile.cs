@@ -33,18 +33,19 @@ internal sealed record SagaProfile
     /// <summary>Compensations fail until a person comes.</summary>
     public required bool Sticks { get; init; }
 
-    public static SagaProfile Draw(Random random) => new()
-    {
-        Definition = DrawDefinition(random),
-        Rejections = random.Next(3) * 0.1,
-        Failures = random.Next(4) * 0.15,
-        LogErrors = random.Next(4) * 0.12,
-        Crashes = random.Next(3) == 0 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(random.Next(50, 800)),
-        Activations = random.Next(1, 4),
-        ClockJump = random.Next(2) == 0 ? TimeSpan.Zero : TimeSpan.FromSeconds(random.Next(1, 600)),
-        Cancels = random.Next(2) == 0,
-        Sticks = random.Next(3) == 0,
-    };
+    public static SagaProfile Draw(Random random) =>
+        new()
+        {
+            Definition = DrawDefinition(random),
+            Rejections = random.Next(3) * 0.1,
+            Failures = random.Next(4) * 0.15,
+            LogErrors = random.Next(4) * 0.12,
+            Crashes = random.Next(3) == 0 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(random.Next(50, 800)),
+            Activations = random.Next(1, 4),
+            ClockJump = random.Next(2) == 0 ? TimeSpan.Zero : TimeSpan.FromSeconds(random.Next(1, 600)),
+            Cancels = random.Next(2) == 0,
+            Sticks = random.Next(3) == 0,
+        };
 
     private static SagaDefinition DrawDefinition(Random random)
     {
@@ -52,16 +53,41 @@ internal sealed record SagaProfile
         var (before, after) = (random.Next(4), random.Next(3));
         var isGrouped = random.Next(2) == 0;
         for (var i = 0; i < before; i++)
-            steps.Add(Step($"before{i}", "undo", SagaStepKind.Compensatable, isGrouped ? "together" : null, random.Next(6) == 0 ? $"signal{i}" : null));
+            steps.Add(
+                Step(
+                    $"before{i}",
+                    "undo",
+                    SagaStepKind.Compensatable,
+                    isGrouped ? "together" : null,
+                    random.Next(6) == 0 ? $"signal{i}" : null
+                )
+            );
         if (before == 0 || random.Next(3) > 0)
             steps.Add(Step("pivot", random.Next(2) == 0 ? "undo" : null, SagaStepKind.Pivot, null, null));
         for (var i = 0; i < after; i++)
             steps.Add(Step($"after{i}", null, SagaStepKind.Retriable, isGrouped ? "then" : null, null));
-        var definition = new SagaDefinition("simulated", 1, steps, random.Next(4) == 0 ? TimeSpan.FromSeconds(random.Next(1, 60)) : null);
-        return definition.FindProblems() is [var problem, ..] ? throw new InvalidOperationException(problem) : definition;
+        var definition = new SagaDefinition(
+            "simulated",
+            1,
+            steps,
+            random.Next(4) == 0 ? TimeSpan.FromSeconds(random.Next(1, 60)) : null
+        );
+        return definition.FindProblems() is [var problem, ..]
+            ? throw new InvalidOperationException(problem)
+            : definition;
     }
 
-    private static SagaStep Step(string name, string? undo, SagaStepKind kind, string? group, string? signal) => new(
-        name, "simulated", "do", undo, kind, group, TimeSpan.FromMilliseconds(500),
-        new SagaRetry(QuickPause, 2, QuickPause * 10, ForwardAttempts: 4, BackwardAttempts: 4), signal, JsonSerializer.SerializeToElement(name));
+    private static SagaStep Step(string name, string? undo, SagaStepKind kind, string? group, string? signal) =>
+        new(
+            name,
+            "simulated",
+            "do",
+            undo,
+            kind,
+            group,
+            TimeSpan.FromMilliseconds(500),
+            new SagaRetry(QuickPause, 2, QuickPause * 10, ForwardAttempts: 4, BackwardAttempts: 4),
+            signal,
+            JsonSerializer.SerializeToElement(name)
+        );
 }

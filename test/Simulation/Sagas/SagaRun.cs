@@ -11,12 +11,19 @@ namespace GrainDb.Simulation.Sagas;
 /// <param name="Crashes">Crashes of activations.</param>
 /// <param name="Undos">Steps that were undone.</param>
 /// <param name="Interventions">What people did.</param>
-internal sealed record SagaRunResult(int Seed, IReadOnlyList<string> Violations, SagaStatus? End, int Crashes, int Undos, int Interventions);
+internal sealed record SagaRunResult(
+    int Seed,
+    IReadOnlyList<string> Violations,
+    SagaStatus? End,
+    int Crashes,
+    int Undos,
+    int Interventions
+);
 
 /// <summary>
-/// One run: one saga, carried out by activations that crash at any moment and live beside each other, over a log and services that fail in every way; people
-/// cancel, signal, pause, and help what is stuck. Then everything is calm, it has to end, and what is left of its effects is judged after the last late call
-/// has arrived.
+/// One run: one saga, carried out by activations that crash at any moment and live beside each other, over a log and
+/// services that fail in every way; people cancel, signal, pause, and help what is stuck. Then everything is calm, it
+/// has to end, and what is left of its effects is judged after the last late call has arrived.
 /// </summary>
 internal sealed class SagaRun
 {
@@ -62,7 +69,14 @@ internal sealed class SagaRun
         }
 
         var rows = run.Decoded();
-        return new(seed, [.. run._world.Failures], rows.OfType<SagaEvent.Ended>().FirstOrDefault()?.Status, run._crashes, rows.OfType<SagaEvent.UndoCompleted>().Count(), run._interventions);
+        return new(
+            seed,
+            [.. run._world.Failures],
+            rows.OfType<SagaEvent.Ended>().FirstOrDefault()?.Status,
+            run._crashes,
+            rows.OfType<SagaEvent.UndoCompleted>().Count(),
+            run._interventions
+        );
     }
 
     private void Run()
@@ -86,23 +100,42 @@ internal sealed class SagaRun
     private bool HasEnded() => _log.Rows.Count > 0 && SagaJson.Decode(_log.Rows[^1].Span) is SagaEvent.Ended;
 
     /// <summary>A caller tries until it is told that it started.</summary>
-    private void Start() => Someone().Propose(
-        done => SagaProposal.Start(Id, _profile.Definition, isVersionFixed: true, JsonSerializer.SerializeToElement(1), null, done),
-        TimeSpan.FromMilliseconds(200),
-        verdict =>
-        {
-            if (verdict is SagaVerdict.Refused refused)
-                _world.Fail($"the start is refused: {refused.Why.Detail}");
-            if (verdict is null)
-                _world.Schedule(TimeSpan.FromMilliseconds(50), null, Start);
-        });
+    private void Start() =>
+        Someone()
+            .Propose(
+                done =>
+                    SagaProposal.Start(
+                        Id,
+                        _profile.Definition,
+                        isVersionFixed: true,
+                        JsonSerializer.SerializeToElement(1),
+                        null,
+                        done
+                    ),
+                TimeSpan.FromMilliseconds(200),
+                verdict =>
+                {
+                    if (verdict is SagaVerdict.Refused refused)
+                        _world.Fail($"the start is refused: {refused.Why.Detail}");
+                    if (verdict is null)
+                        _world.Schedule(TimeSpan.FromMilliseconds(50), null, Start);
+                }
+            );
 
     /// <summary>Any living activation, or a new one where there is room.</summary>
     private SagaActivation Someone()
     {
         _activations.RemoveAll(activation => !activation.IsAlive);
         if (_activations.Count == 0 || (_activations.Count < _profile.Activations && _random.Next(3) == 0))
-            _activations.Add(new SagaActivation(_world, _profile, _log, _services, _world.NewRandom($"activation{_crashes}{_activations.Count}")));
+            _activations.Add(
+                new SagaActivation(
+                    _world,
+                    _profile,
+                    _log,
+                    _services,
+                    _world.NewRandom($"activation{_crashes}{_activations.Count}")
+                )
+            );
         return _activations[_random.Next(_activations.Count)];
     }
 
@@ -129,53 +162,76 @@ internal sealed class SagaRun
         });
     }
 
-    private void Interfere() => _world.Schedule(TimeSpan.FromMilliseconds(_random.Next(_isCalm ? 2_000 : 300)), null, () =>
-    {
-        switch (_random.Next(6))
+    private void Interfere() =>
+        _world.Schedule(TimeSpan.FromMilliseconds(_random.Next(_isCalm ? 2_000 : 300)), null, () =>
         {
-            case 0 when _profile.ClockJump > TimeSpan.Zero && !_isCalm:
-                Someone().JumpClock(_profile.ClockJump * ((_random.NextDouble() * 2) - 1));
-                break;
-            case 1 when _profile.Cancels && !_isCalm && _random.Next(4) == 0:
-                Ask(done => SagaProposal.Cancel("person", "because", null, done), null);
-                break;
-            case 2:
-                Ask(done => SagaProposal.Operator(_isCalm || _random.Next(2) == 0 ? SagaOperatorAction.Resume : SagaOperatorAction.Pause, null, "person", "because", default, null, done), null);
-                break;
-            case 3 when _log.Rows.Count > 0:
-                // Signals that steps wait for, and others whose names are used once, by which one can tell what became of a request.
-                var name = _random.Next(2) == 0 ? $"signal{_random.Next(3)}" : $"once{_signals++}";
-                Ask(done => SagaProposal.Signal(name, default, null, done), name);
-                break;
-            case 4:
-                Help();
-                break;
-            case 5 when _isCalm:
-                _services.IsMended = true;
-                break;
-        }
+            switch (_random.Next(6))
+            {
+                case 0 when _profile.ClockJump > TimeSpan.Zero && !_isCalm:
+                    Someone().JumpClock(_profile.ClockJump * ((_random.NextDouble() * 2) - 1));
+                    break;
+                case 1 when _profile.Cancels && !_isCalm && _random.Next(4) == 0:
+                    Ask(done => SagaProposal.Cancel("person", "because", null, done), null);
+                    break;
+                case 2:
+                    Ask(
+                        done =>
+                            SagaProposal.Operator(
+                                _isCalm || _random.Next(2) == 0 ? SagaOperatorAction.Resume : SagaOperatorAction.Pause,
+                                null,
+                                "person",
+                                "because",
+                                default,
+                                null,
+                                done
+                            ),
+                        null
+                    );
+                    break;
+                case 3 when _log.Rows.Count > 0:
+                    // Signals that steps wait for, and others whose names are used once, by which one can tell what
+                    // became of a request.
+                    var name = _random.Next(2) == 0 ? $"signal{_random.Next(3)}" : $"once{_signals++}";
+                    Ask(done => SagaProposal.Signal(name, default, null, done), name);
+                    break;
+                case 4:
+                    Help();
+                    break;
+                case 5 when _isCalm:
+                    _services.IsMended = true;
+                    break;
+            }
 
-        if (!HasEnded())
-            Interfere();
-    });
+            if (!HasEnded())
+                Interfere();
+        });
 
-    private void Ask(Func<Action<SagaVerdict>, SagaProposal> make, string? signal) => Someone().Propose(make, TimeSpan.FromMilliseconds(100), verdict =>
-    {
-        _interventions++;
-        if (signal is null || !signal.StartsWith("once", StringComparison.Ordinal))
-            return;
-        if (verdict is SagaVerdict.Row or SagaVerdict.Already)
-            _saidDone.Add(signal);
-        else
-            _saidNever.Add(signal);
-    });
+    private void Ask(Func<Action<SagaVerdict>, SagaProposal> make, string? signal) =>
+        Someone()
+            .Propose(make, TimeSpan.FromMilliseconds(100), verdict =>
+            {
+                _interventions++;
+                if (signal is null || !signal.StartsWith("once", StringComparison.Ordinal))
+                    return;
+                if (verdict is SagaVerdict.Row or SagaVerdict.Already)
+                    _saidDone.Add(signal);
+                else
+                    _saidNever.Add(signal);
+            });
 
-    /// <summary>Where it is stuck, a person takes the step for undone, or for done; now and then one loses patience with a step that is under way, which may have had its effect.</summary>
+    /// <summary>
+    /// Where it is stuck, a person takes the step for undone, or for done; now and then one loses patience with a step
+    /// that is under way, which may have had its effect.
+    /// </summary>
     private void Help()
     {
         var activation = Someone();
-        if (activation.State is { StuckIn: null, IsBackward: false, End: null } running && !_isCalm && _random.Next(8) == 0
-            && running.Steps.FirstOrDefault(each => each.Status == SagaStepStatus.Scheduled) is { } slow)
+        if (
+            activation.State is { StuckIn: null, IsBackward: false, End: null } running
+            && !_isCalm
+            && _random.Next(8) == 0
+            && running.Steps.FirstOrDefault(each => each.Status == SagaStepStatus.Scheduled) is { } slow
+        )
         {
             _byHand.Add(slow.Step.Name);
             activation.Settle(SagaOperatorAction.Skip, slow.Step.Name, _ => _interventions++);
@@ -214,31 +270,46 @@ internal sealed class SagaRun
                 _world.Fail($"it is {state.End}, and {step.Step.Name} has {effects} effects: {string.Join(", ", log)}");
         }
 
-        var undone = log.OfType<SagaEvent.UndoScheduled>().Select(row => _profile.Definition.GroupOf(_profile.Definition.Steps.ToList().FindIndex(step => step.Name == row.Step)).First).ToList();
+        var undone = log.OfType<SagaEvent.UndoScheduled>()
+            .Select(row =>
+                _profile
+                    .Definition.GroupOf(_profile.Definition.Steps.ToList().FindIndex(step => step.Name == row.Step))
+                    .First
+            )
+            .ToList();
         if (!undone.SequenceEqual(undone.OrderDescending()))
             _world.Fail("steps are undone in another order than the reverse");
         if (log.Exists(row => row is SagaEvent.PivotPassed) && undone.Count > 0)
             _world.Fail("it went back behind its pivot");
         foreach (var signal in _saidDone.Where(signal => !state.Signals.ContainsKey(signal)))
             _world.Fail($"{signal} was said to be durable, and is not there");
-        foreach (var signal in _saidNever.Where(signal => state.Signals.ContainsKey(signal) && !_saidDone.Contains(signal)))
+        foreach (
+            var signal in _saidNever.Where(signal => state.Signals.ContainsKey(signal) && !_saidDone.Contains(signal))
+        )
             _world.Fail($"{signal} was said to be certainly not there, and is");
     }
 
     /// <summary>
-    /// After a person's word no call acts any more: what was there when it was said stays as it is, nothing is added. What was taken for done is undone on the
-    /// way back as if it were.
+    /// After a person's word no call acts any more: what was there when it was said stays as it is, nothing is added.
+    /// What was taken for done is undone on the way back as if it were.
     /// </summary>
     private void JudgeByHand(List<SagaEvent> log, string step, int effects)
     {
-        var settled = log.OfType<SagaEvent.Operator>().LastOrDefault(row => row.Step == step && row.Action is SagaOperatorAction.MarkUndone or SagaOperatorAction.Skip);
+        var settled = log.OfType<SagaEvent.Operator>()
+            .LastOrDefault(row =>
+                row.Step == step && row.Action is SagaOperatorAction.MarkUndone or SagaOperatorAction.Skip
+            );
         if (settled is null)
             return;
-        var isUndone = log.OfType<SagaEvent.UndoCompleted>().Any(row => row.Step == step) || log.OfType<SagaEvent.Ended>().Any(row => row.Status == SagaStatus.Compensated);
+        var isUndone =
+            log.OfType<SagaEvent.UndoCompleted>().Any(row => row.Step == step)
+            || log.OfType<SagaEvent.Ended>().Any(row => row.Status == SagaStatus.Compensated);
         if (settled.Action == SagaOperatorAction.Skip && isUndone && !_services.WasMarkedUndone(step))
         {
             if (effects != 0)
-                _world.Fail($"{step} was taken for done by a person, the saga went back, and {effects} effects are left");
+                _world.Fail(
+                    $"{step} was taken for done by a person, the saga went back, and {effects} effects are left"
+                );
         }
         else if (effects != _services.EffectsAtSettlement(step))
         {

@@ -3,7 +3,9 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Sagas;
 
-/// <summary>The one log: rows by compare-and-set on their number, over a way on which answers are lost and appends come late.</summary>
+/// <summary>
+/// The one log: rows by compare-and-set on their number, over a way on which answers are lost and appends come late.
+/// </summary>
 internal sealed class SimulatedSagaLog(World world, SagaProfile profile)
 {
     private readonly Random _random = world.NewRandom("log");
@@ -14,10 +16,10 @@ internal sealed class SimulatedSagaLog(World world, SagaProfile profile)
     public bool IsCalm { get; set; }
 
     public void Read(Action<IReadOnlyList<ReadOnlyMemory<byte>>?> answer) => world.Schedule(Delay(), null, () =>
-    {
-        var rows = IsError() ? null : Rows.ToList();
-        world.Schedule(Delay(), null, () => answer(rows));
-    });
+        {
+            var rows = IsError() ? null : Rows.ToList();
+            world.Schedule(Delay(), null, () => answer(rows));
+        });
 
     public void Append(SagaEffect.Append append, Action<SagaAppendOutcome> answer)
     {
@@ -32,7 +34,9 @@ internal sealed class SimulatedSagaLog(World world, SagaProfile profile)
             }
 
             if (kind > 1)
-                world.Schedule(kind == 2 ? Delay() : Delay() + TimeSpan.FromMilliseconds(_random.Next(500)), null, () => TryPut(append));
+                world.Schedule(kind == 2 ? Delay() : Delay() + TimeSpan.FromMilliseconds(_random.Next(500)), null, () =>
+                    TryPut(append)
+                );
             world.Schedule(Delay() * 3, null, () => answer(SagaAppendOutcome.Unknown));
             return;
         }

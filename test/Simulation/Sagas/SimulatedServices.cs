@@ -4,7 +4,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Sagas;
 
 /// <summary>
-/// Services that keep the participant protocol, reached over a network that loses, doubles and delays: a call may come long after whoever made it is gone. Every business effect is counted.
+/// Services that keep the participant protocol, reached over a network that loses, doubles and delays: a call may come
+/// long after whoever made it is gone. Every business effect is counted.
 /// </summary>
 internal sealed class SimulatedServices(World world, SagaProfile profile)
 {
@@ -52,16 +53,24 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
             _undo.Add(step);
     }
 
-    private TimeSpan Delay() => TimeSpan.FromMilliseconds(!IsCalm && _random.Next(20) == 0 ? _random.Next(3_000) : 1 + _random.Next(30));
+    private TimeSpan Delay() =>
+        TimeSpan.FromMilliseconds(!IsCalm && _random.Next(20) == 0 ? _random.Next(3_000) : 1 + _random.Next(30));
 
     private void Arrive(SagaAction.Call call, Action<SagaCallResult> answer)
     {
         var isFailing = !IsCalm && _random.NextDouble() < profile.Failures;
-        var result = isFailing && _random.Next(2) == 0 ? new SagaCallResult(SagaCallStatus.Transient, default, "busy")
-            : call.IsUndo && profile.Sticks && !IsMended ? new SagaCallResult(SagaCallStatus.Transient, default, "closed")
+        var result =
+            isFailing && _random.Next(2) == 0 ? new SagaCallResult(SagaCallStatus.Transient, default, "busy")
+            : call.IsUndo && profile.Sticks && !IsMended
+                ? new SagaCallResult(SagaCallStatus.Transient, default, "closed")
             : Act(call);
         if (world.Trace.IsOn)
-            world.Trace.Write(world, null, $"service: {call.Step.Step.Name}{(call.IsUndo ? "/undo" : "")} attempt {call.Attempt}: {result.Status}{(isFailing ? ", answer lost or failed" : "")}");
+            world.Trace.Write(
+                world,
+                null,
+                $"service: {call.Step.Step.Name}{(call.IsUndo ? "/undo" : "")} attempt {call.Attempt}: "
+                    + $"{result.Status}{(isFailing ? ", answer lost or failed" : "")}"
+            );
         if (isFailing && result.Status != SagaCallStatus.Transient)
             return;
         world.Schedule(Delay(), null, () => answer(result));
@@ -80,12 +89,16 @@ internal sealed class SimulatedServices(World world, SagaProfile profile)
 
         if (!_do.TryGetValue(key, out var isDone))
         {
-            isDone = !_undo.Contains(key) && (call.Step.Step.Kind == SagaStepKind.Retriable || _random.NextDouble() >= profile.Rejections);
+            isDone =
+                !_undo.Contains(key)
+                && (call.Step.Step.Kind == SagaStepKind.Retriable || _random.NextDouble() >= profile.Rejections);
             _do[key] = isDone;
             if (isDone)
                 _balance[step] = EffectsOf(step) + 1;
         }
 
-        return isDone ? new(SagaCallStatus.Completed, call.Step.Input, "") : new(SagaCallStatus.Rejected, default, "no");
+        return isDone
+            ? new(SagaCallStatus.Completed, call.Step.Input, "")
+            : new(SagaCallStatus.Rejected, default, "no");
     }
 }

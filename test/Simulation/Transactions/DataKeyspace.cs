@@ -7,5 +7,6 @@ internal static class DataKeyspace
 {
     public const string Name = "simulated";
 
-    public static KeyspaceDescriptor Descriptor { get; } = new() { Name = Name, Partitioning = KeyspacePartitioning.Range };
+    public static KeyspaceDescriptor Descriptor { get; } =
+        new() { Name = Name, Partitioning = KeyspacePartitioning.Range };
 }

@@ -10,7 +10,13 @@ namespace GrainDb.Simulation.Transactions;
 /// <param name="Written">Keys that it wrote or meant to write.</param>
 /// <param name="Seen">The version that it saw of each key of its snapshot; zero for none.</param>
 /// <param name="ReadTimestamp">The snapshot.</param>
-internal sealed record FinishedTransaction(TransactionId Id, ClientTransaction Transaction, IReadOnlyCollection<string> Written, IReadOnlyDictionary<string, Timestamp> Seen, Timestamp ReadTimestamp)
+internal sealed record FinishedTransaction(
+    TransactionId Id,
+    ClientTransaction Transaction,
+    IReadOnlyCollection<string> Written,
+    IReadOnlyDictionary<string, Timestamp> Seen,
+    Timestamp ReadTimestamp
+)
 {
     /// <summary>Whether it was told that the same request took effect before, in another transaction.</summary>
     public bool IsRepeated { get; init; }

@@ -10,8 +10,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Transactions;
 
 /// <summary>
-/// What one run of a node's program does about transactions: coordinates those that began here, carries decisions to participants, recovers and finishes what its
-/// leaders report. All of it is gone with the process.
+/// What one run of a node's program does about transactions: coordinates those that began here, carries decisions to
+/// participants, recovers and finishes what its leaders report. All of it is gone with the process.
 /// </summary>
 internal sealed class NodeTransactions : ITransactionRecovery
 {
@@ -25,12 +25,22 @@ internal sealed class NodeTransactions : ITransactionRecovery
     private readonly HashSet<TransactionId> _recovering = [];
     private readonly HashSet<TransactionId> _finishing = [];
 
-    public NodeTransactions(SimulatedCluster cluster, SimulatedNode node, SimulatedProcess process, TimeProvider time, HybridLogicalClock clock)
+    public NodeTransactions(
+        SimulatedCluster cluster,
+        SimulatedNode node,
+        SimulatedProcess process,
+        TimeProvider time,
+        HybridLogicalClock clock
+    )
     {
         _process = process;
         var random = cluster.World.NewRandom($"transactions of {node.Name} at {cluster.World.Now}");
         Ranges = new NodeRanges(cluster, process, time, random);
-        var resolutions = new ResolutionQueue((range, decided) => Ranges.ResolveAsync(range, decided, ResolvePatience), work => process.Post(_ => work(), null), time);
+        var resolutions = new ResolutionQueue(
+            (range, decided) => Ranges.ResolveAsync(range, decided, ResolvePatience),
+            work => process.Post(_ => work(), null),
+            time
+        );
         _context = new CoordinatorContext
         {
             Ranges = Ranges,
@@ -53,19 +63,33 @@ internal sealed class NodeTransactions : ITransactionRecovery
             return TransactionBegun.Failed(failure);
         var transaction = new TransactionCoordinator(_context, _context.NewId(), options);
         _open.Add(transaction.Id, transaction);
-        return new TransactionBegun { Id = transaction.Id, ReadTimestamp = transaction.ReadTimestamp, ExpiresAt = transaction.ExpiresAt };
+        return new TransactionBegun
+        {
+            Id = transaction.Id,
+            ReadTimestamp = transaction.ReadTimestamp,
+            ExpiresAt = transaction.ExpiresAt,
+        };
     }
 
-    public async ValueTask<ReadResult> ReadAsync(TransactionId id, byte[] key, TimeSpan timeout) => _open.TryGetValue(id, out var transaction)
-        ? await transaction.ReadAsync(DataKeyspace.Name, key, timeout, CancellationToken.None)
-        : ReadResult.Failed(Lost(id));
+    public async ValueTask<ReadResult> ReadAsync(TransactionId id, byte[] key, TimeSpan timeout) =>
+        _open.TryGetValue(id, out var transaction)
+            ? await transaction.ReadAsync(DataKeyspace.Name, key, timeout, CancellationToken.None)
+            : ReadResult.Failed(Lost(id));
 
-    public async ValueTask<ScanResult> ScanAsync(TransactionId id, ScanQuery query, TimeSpan timeout) => _open.TryGetValue(id, out var transaction)
-        ? await transaction.ScanAsync(DataKeyspace.Name, query, timeout, CancellationToken.None)
-        : ScanResult.Failed(Lost(id));
+    public async ValueTask<ScanResult> ScanAsync(TransactionId id, ScanQuery query, TimeSpan timeout) =>
+        _open.TryGetValue(id, out var transaction)
+            ? await transaction.ScanAsync(DataKeyspace.Name, query, timeout, CancellationToken.None)
+            : ScanResult.Failed(Lost(id));
 
-    /// <summary>Buffers writes and commits: what a client does with two calls, since nothing of the first leaves the node.</summary>
-    public async ValueTask<CommitResult> CommitAsync(TransactionId id, IReadOnlyList<KeyWrite> writes, IdempotencyStamp? stamp, TimeSpan timeout)
+    /// <summary>
+    /// Buffers writes and commits: what a client does with two calls, since nothing of the first leaves the node.
+    /// </summary>
+    public async ValueTask<CommitResult> CommitAsync(
+        TransactionId id,
+        IReadOnlyList<KeyWrite> writes,
+        IdempotencyStamp? stamp,
+        TimeSpan timeout
+    )
     {
         if (!_open.TryGetValue(id, out var transaction))
             return CommitResult.Failed(Lost(id));
@@ -87,16 +111,31 @@ internal sealed class NodeTransactions : ITransactionRecovery
         if (FindOnly(Ranges.Map) is not null)
         {
             var id = _context.NewId();
-            var result = await Ranges.TransactAsync(FindOnly, new RangeTransact(ToRange(request), id, TransactionDeadline.Of(id), Generation: 0), timeout);
-            if (result.Failure is not { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied } || FindOnly(Ranges.Map) is not null)
+            var result = await Ranges.TransactAsync(
+                FindOnly,
+                new RangeTransact(ToRange(request), id, TransactionDeadline.Of(id), Generation: 0),
+                timeout
+            );
+            if (
+                result.Failure is not { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied }
+                || FindOnly(Ranges.Map) is not null
+            )
                 return result;
         }
 
         return await new OneRequestTransaction(_context, request).RunAsync(timeout, CancellationToken.None);
 
         MappedRange? FindOnly(RangeMap map) =>
-            request.Checks.Select(check => check.Key).Concat(request.Reads.Select(read => read.Start)).Concat(request.Writes.Select(write => write.Write.Key))
-                .Select(key => map.At(key.Span)).Distinct().ToList() is [var only] ? only : null;
+            request
+                .Checks.Select(check => check.Key)
+                .Concat(request.Reads.Select(read => read.Start))
+                .Concat(request.Writes.Select(write => write.Write.Key))
+                .Select(key => map.At(key.Span))
+                .Distinct()
+                .ToList()
+                is [var only]
+                ? only
+                : null;
     }
 
     /// <inheritdoc/>
@@ -125,12 +164,17 @@ internal sealed class NodeTransactions : ITransactionRecovery
         }
     }
 
-    private static Failure Lost(TransactionId id) => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {id} is not known here: its coordinator is gone");
+    private static Failure Lost(TransactionId id) =>
+        Failure.NotApplied(
+            ErrorCode.TransactionExpired,
+            $"transaction {id} is not known here: its coordinator is gone"
+        );
 
-    private static TransactRequest ToRange(TransactRequest request) => request with
-    {
-        Checks = [.. request.Checks.Select(check => check with { Keyspace = "" })],
-        Reads = [.. request.Reads.Select(read => read with { Keyspace = "" })],
-        Writes = [.. request.Writes.Select(write => write with { Keyspace = "" })],
-    };
+    private static TransactRequest ToRange(TransactRequest request) =>
+        request with
+        {
+            Checks = [.. request.Checks.Select(check => check with { Keyspace = "" })],
+            Reads = [.. request.Reads.Select(read => read with { Keyspace = "" })],
+            Writes = [.. request.Writes.Select(write => write with { Keyspace = "" })],
+        };
 }

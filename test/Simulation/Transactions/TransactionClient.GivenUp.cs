@@ -13,13 +13,21 @@ internal sealed partial class TransactionClient
     private int _givenUp;
 
     /// <summary>
-    /// Its coordinator stands still before it hears of the commit. The client has the transaction given up, and the range is split. Then the coordinator goes on, and finds the new range.
+    /// Its coordinator stands still before it hears of the commit. The client has the transaction given up, and the
+    /// range is split. Then the coordinator goes on, and finds the new range.
     /// </summary>
     private async Task GivenUpAsync()
     {
         var key = _cluster.Areas[0].Key($"g{_process.Name}-{++_givenUp:00}");
         var (node, other) = (AnyNode(), AnyNode());
-        var session = await TransactionSession.BeginAsync(_cluster, _process, node, Recorder.Others, AnyLevel(), readOnly: false);
+        var session = await TransactionSession.BeginAsync(
+            _cluster,
+            _process,
+            node,
+            Recorder.Others,
+            AnyLevel(),
+            readOnly: false
+        );
         if (!session.IsSound || node == other)
             return;
         session.Write(key, Recorder.NextValue());

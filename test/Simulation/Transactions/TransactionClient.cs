@@ -13,7 +13,10 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Transactions;
 
-/// <summary>One client that works in transactions: of the workloads that the profile names, one after the other, each time on some node.</summary>
+/// <summary>
+/// One client that works in transactions: of the workloads that the profile names, one after the other, each time on
+/// some node.
+/// </summary>
 internal sealed partial class TransactionClient
 {
     private const int Accounts = 4;
@@ -60,23 +63,25 @@ internal sealed partial class TransactionClient
                 continue;
             }
 
-            await (_cluster.Profile.Workloads[_random.Next(_cluster.Profile.Workloads.Count)] switch
-            {
-                Workload.Lists => _random.Next(6) switch
+            await (
+                _cluster.Profile.Workloads[_random.Next(_cluster.Profile.Workloads.Count)] switch
                 {
-                    0 => ConditionalAppendAsync(),
-                    1 => SnapshotReadAsync(),
-                    _ => ListsAsync(),
-                },
-                Workload.Registers => _random.Next(6) switch
-                {
-                    0 => OneRequestAsync(),
-                    1 => CheckedRequestAsync(),
-                    _ => RegistersAsync(),
-                },
-                Workload.Bank => _random.Next(3) == 0 ? TransferRequestAsync() : BankAsync(),
-                _ => RingAsync(),
-            });
+                    Workload.Lists => _random.Next(6) switch
+                    {
+                        0 => ConditionalAppendAsync(),
+                        1 => SnapshotReadAsync(),
+                        _ => ListsAsync(),
+                    },
+                    Workload.Registers => _random.Next(6) switch
+                    {
+                        0 => OneRequestAsync(),
+                        1 => CheckedRequestAsync(),
+                        _ => RegistersAsync(),
+                    },
+                    Workload.Bank => _random.Next(3) == 0 ? TransferRequestAsync() : BankAsync(),
+                    _ => RingAsync(),
+                }
+            );
         }
 
         IsDone = true;
@@ -94,13 +99,20 @@ internal sealed partial class TransactionClient
         return ListKey(Recorder.Elements / ElementsPerGeneration, list);
     }
 
-    private string ListKey(int generation, int list) => _cluster.Areas[list % _cluster.Areas.Count].Key(string.Create(CultureInfo.InvariantCulture, $"a{generation}-{list}"));
+    private string ListKey(int generation, int list) =>
+        _cluster
+            .Areas[list % _cluster.Areas.Count]
+            .Key(string.Create(CultureInfo.InvariantCulture, $"a{generation}-{list}"));
 
     /// <summary>Reads all lists of an area by one scan, which may cross the border between two ranges.</summary>
     private async Task ScanListsAsync(TransactionSession session)
     {
         var (generation, first) = (Recorder.Elements / ElementsPerGeneration, _random.Next(_cluster.Areas.Count));
-        var keys = Enumerable.Range(0, Lists).Where(list => list % _cluster.Areas.Count == first).Select(list => ListKey(generation, list)).ToList();
+        var keys = Enumerable
+            .Range(0, Lists)
+            .Where(list => list % _cluster.Areas.Count == first)
+            .Select(list => ListKey(generation, list))
+            .ToList();
         if (keys.Count == 0)
             return;
         var rows = await session.ScanAsync(keys[0][..^1], keys);
@@ -108,8 +120,11 @@ internal sealed partial class TransactionClient
             session.Did(TransactionStep.ReadList(key, ListText.Read(rows.GetValueOrDefault(key))));
     }
 
-    private Task<TransactionSession> BeginAsync(TransactionHistory history, IsolationLevel isolation, bool readOnly = false) =>
-        TransactionSession.BeginAsync(_cluster, _process, AnyNode(), history, isolation, readOnly);
+    private Task<TransactionSession> BeginAsync(
+        TransactionHistory history,
+        IsolationLevel isolation,
+        bool readOnly = false
+    ) => TransactionSession.BeginAsync(_cluster, _process, AnyNode(), history, isolation, readOnly);
 
     private async Task EndAsync(TransactionSession session)
     {
@@ -159,22 +174,58 @@ internal sealed partial class TransactionClient
     private async Task ConditionalAppendAsync()
     {
         var key = AnyList();
-        var transaction = Recorder.Lists.Begin(new ClientTransaction { Client = _process.Name, Isolation = IsolationLevel.Serializable, Invoked = _cluster.World.Now, Note = "conditional append" });
+        var transaction = Recorder.Lists.Begin(
+            new ClientTransaction
+            {
+                Client = _process.Name,
+                Isolation = IsolationLevel.Serializable,
+                Invoked = _cluster.World.Now,
+                Note = "conditional append",
+            }
+        );
         var bytes = Encoding.UTF8.GetBytes(key);
-        var read = await AtLeaderAsync(key, $"read {key}", (leader, generation) => leader.ReadAsync(new RangeRead(bytes, Timestamp.Zero, generation)), ReadResult.Failed);
+        var read = await AtLeaderAsync(
+            key,
+            $"read {key}",
+            (leader, generation) => leader.ReadAsync(new RangeRead(bytes, Timestamp.Zero, generation)),
+            ReadResult.Failed
+        );
         if (read is not { Failure: null })
         {
-            Recorder.Lists.Update(transaction with { Outcome = OperationOutcome.NotApplied, Returned = _cluster.World.Now });
+            Recorder.Lists.Update(
+                transaction with
+                {
+                    Outcome = OperationOutcome.NotApplied,
+                    Returned = _cluster.World.Now,
+                }
+            );
             return;
         }
 
         var value = read.Found ? Encoding.UTF8.GetString(read.Value.Span) : null;
         var element = Recorder.NextElement();
-        transaction = transaction with { Steps = [TransactionStep.ReadList(key, ListText.Read(value)), TransactionStep.Append(key, element)] };
+        transaction = transaction with
+        {
+            Steps = [TransactionStep.ReadList(key, ListText.Read(value)), TransactionStep.Append(key, element)],
+        };
         Recorder.Lists.Update(transaction);
-        var condition = read.Found ? new WriteCondition(ConditionKind.VersionEquals, read.Version) : new WriteCondition(ConditionKind.NotExists, default);
-        var write = new KeyWrite(bytes, WriteKind.Put, Encoding.UTF8.GetBytes(ListText.Append(value, element)), "", condition, null);
-        var result = await AtLeaderAsync(key, $"append {element} to {key}", (leader, generation) => leader.WriteAsync(new RangeWrite([write], generation)), WriteResult.Failed);
+        var condition = read.Found
+            ? new WriteCondition(ConditionKind.VersionEquals, read.Version)
+            : new WriteCondition(ConditionKind.NotExists, default);
+        var write = new KeyWrite(
+            bytes,
+            WriteKind.Put,
+            Encoding.UTF8.GetBytes(ListText.Append(value, element)),
+            "",
+            condition,
+            null
+        );
+        var result = await AtLeaderAsync(
+            key,
+            $"append {element} to {key}",
+            (leader, generation) => leader.WriteAsync(new RangeWrite([write], generation)),
+            WriteResult.Failed
+        );
         transaction = transaction with
         {
             Outcome = result switch
@@ -187,7 +238,15 @@ internal sealed partial class TransactionClient
             Returned = _cluster.World.Now,
         };
         Recorder.Lists.Update(transaction);
-        Recorder.Finish(new FinishedTransaction(TransactionId.None, transaction, [key], new Dictionary<string, Timestamp> { [key] = read.Version }, read.ReadTimestamp));
+        Recorder.Finish(
+            new FinishedTransaction(
+                TransactionId.None,
+                transaction,
+                [key],
+                new Dictionary<string, Timestamp> { [key] = read.Version },
+                read.ReadTimestamp
+            )
+        );
     }
 
     /// <summary>Reads lists of one snapshot at followers.</summary>
@@ -200,8 +259,9 @@ internal sealed partial class TransactionClient
                 Isolation = IsolationLevel.Snapshot,
                 IsStaleRead = true,
                 Invoked = _cluster.World.Now,
-                Note = "at followers"
-            });
+                Note = "at followers",
+            }
+        );
         var at = _snapshots.Count > 0 && _random.Next(2) == 0 ? _snapshots[_random.Next(_snapshots.Count)] : default;
         var steps = new List<TransactionStep>();
         var seen = new Dictionary<string, Timestamp>();
@@ -210,16 +270,29 @@ internal sealed partial class TransactionClient
             var key = AnyList();
             var (range, descriptor) = _cluster.Catalog.Map.At(Encoding.UTF8.GetBytes(key));
             var node = AnyNode();
-            var request = new RangeRead(Encoding.UTF8.GetBytes(key), at, descriptor.Generation) { Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true) };
+            var request = new RangeRead(Encoding.UTF8.GetBytes(key), at, descriptor.Generation)
+            {
+                Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
+            };
             var result = await _cluster.Network.CallAsync(
-                _process, node.Name, $"read {key} at {at}", () => new ValueTask<ReadResult>(SimulatedClient.ReadAtFollower(range, node, request)),
-                TimeSpan.FromMilliseconds(500), mayRepeat: false);
+                _process,
+                node.Name,
+                $"read {key} at {at}",
+                () => new ValueTask<ReadResult>(SimulatedClient.ReadAtFollower(range, node, request)),
+                TimeSpan.FromMilliseconds(500),
+                mayRepeat: false
+            );
             if (result is not { Failure: null })
                 continue;
             at = result.ReadTimestamp;
             _snapshots.Add(at);
             seen[key] = result.Version;
-            steps.Add(TransactionStep.ReadList(key, ListText.Read(result.Found ? Encoding.UTF8.GetString(result.Value.Span) : null)));
+            steps.Add(
+                TransactionStep.ReadList(
+                    key,
+                    ListText.Read(result.Found ? Encoding.UTF8.GetString(result.Value.Span) : null)
+                )
+            );
         }
 
         transaction = transaction with { Steps = steps, Outcome = OperationOutcome.Ok, Returned = _cluster.World.Now };
@@ -232,8 +305,12 @@ internal sealed partial class TransactionClient
     {
         // A repetition must ask for the same, so it reads nothing.
         var stamp = _random.Next(4) == 0 ? Recorder.NewStamp() : null;
-        var values = Enumerable.Range(0, 1 + _random.Next(3)).Select(_ => AnyArea().Key(_random.Next(_cluster.Profile.Keys))).Distinct()
-            .Select(key => (Key: key, Value: Recorder.NextValue())).ToList();
+        var values = Enumerable
+            .Range(0, 1 + _random.Next(3))
+            .Select(_ => AnyArea().Key(_random.Next(_cluster.Profile.Keys)))
+            .Distinct()
+            .Select(key => (Key: key, Value: Recorder.NextValue()))
+            .ToList();
         var operations = new List<Operation>();
         for (var attempt = 1; ; attempt++)
         {
@@ -245,7 +322,13 @@ internal sealed partial class TransactionClient
                     var (found, version) = await session.ReadAsync(key);
                     if (!session.IsSound)
                         break;
-                    session.Did(TransactionStep.ReadValue(key, found is null ? null : long.Parse(found, CultureInfo.InvariantCulture), version));
+                    session.Did(
+                        TransactionStep.ReadValue(
+                            key,
+                            found is null ? null : long.Parse(found, CultureInfo.InvariantCulture),
+                            version
+                        )
+                    );
                     if (_random.Next(3) == 0)
                         continue;
                 }
@@ -253,16 +336,19 @@ internal sealed partial class TransactionClient
                 session.Write(key, value);
                 session.Did(TransactionStep.Write(key, long.Parse(value, CultureInfo.InvariantCulture)));
                 if (attempt == 1)
-                    operations.Add(_cluster.History.Invoke(
-                        new Operation
-                        {
-                            Client = _process.Name,
-                            Key = key,
-                            Kind = OperationKind.Put,
-                            Value = value,
-                            Invoked = _cluster.World.Now,
-                            AnsweredBy = $"{session.Id}"
-                        }));
+                    operations.Add(
+                        _cluster.History.Invoke(
+                            new Operation
+                            {
+                                Client = _process.Name,
+                                Key = key,
+                                Kind = OperationKind.Put,
+                                Value = value,
+                                Invoked = _cluster.World.Now,
+                                AnsweredBy = $"{session.Id}",
+                            }
+                        )
+                    );
             }
 
             await session.CommitAsync(stamp);
@@ -270,9 +356,19 @@ internal sealed partial class TransactionClient
             if (session.Outcome == OperationOutcome.Unknown && stamp is not null && attempt < 4)
                 continue;
 
-            // Of several attempts the last one's answer is not that of the first: it stays unknown there, and the data says who wrote.
+            // Of several attempts the last one's answer is not that of the first: it stays unknown there, and the data
+            // says who wrote.
             if (session.Outcome != OperationOutcome.Unknown && (attempt == 1 || session.Outcome == OperationOutcome.Ok))
-                operations.ForEach(operation => _cluster.History.Return(operation with { Outcome = session.Outcome, Version = session.CommitTimestamp, Returned = _cluster.World.Now }));
+                operations.ForEach(operation =>
+                    _cluster.History.Return(
+                        operation with
+                        {
+                            Outcome = session.Outcome,
+                            Version = session.CommitTimestamp,
+                            Returned = _cluster.World.Now,
+                        }
+                    )
+                );
             return;
         }
     }
@@ -304,20 +400,24 @@ internal sealed partial class TransactionClient
         }
         else if (session.IsSound)
         {
-            accounts.ForEach(account => session.Write(account, $"{Money}", new WriteCondition(ConditionKind.NotExists, default)));
+            accounts.ForEach(account =>
+                session.Write(account, $"{Money}", new WriteCondition(ConditionKind.NotExists, default))
+            );
         }
 
         await session.CommitAsync();
         await EndAsync(session);
     }
 
-    public static IReadOnlyList<string> AccountsOf(SimulatedCluster cluster) => [.. Enumerable.Range(0, Accounts).Select(number => AccountOf(cluster, number))];
+    public static IReadOnlyList<string> AccountsOf(SimulatedCluster cluster) =>
+        [.. Enumerable.Range(0, Accounts).Select(number => AccountOf(cluster, number))];
 
     public const long Total = Accounts * Money;
 
     private string Account(int number) => AccountOf(_cluster, number);
 
-    private static string AccountOf(SimulatedCluster cluster, int number) => cluster.Areas[number % cluster.Areas.Count].Key($"b{number}");
+    private static string AccountOf(SimulatedCluster cluster, int number) =>
+        cluster.Areas[number % cluster.Areas.Count].Key($"b{number}");
 
     /// <summary>Swaps two neighbours of the ring, or looks at it whole. Whoever finds none makes it.</summary>
     private async Task RingAsync()
@@ -344,7 +444,11 @@ internal sealed partial class TransactionClient
         else if (session.IsSound)
         {
             for (var node = 0; node < RingNodes; node++)
-                session.Write(Node(node), $"{(node + 1) % RingNodes}", new WriteCondition(ConditionKind.NotExists, default));
+                session.Write(
+                    Node(node),
+                    $"{(node + 1) % RingNodes}",
+                    new WriteCondition(ConditionKind.NotExists, default)
+                );
         }
 
         await session.CommitAsync();
@@ -363,11 +467,17 @@ internal sealed partial class TransactionClient
         string Node(int number) => RingNode(_cluster, number);
     }
 
-    public static string RingNode(SimulatedCluster cluster, int number) => cluster.Areas[number % cluster.Areas.Count].Key($"r{number}");
+    public static string RingNode(SimulatedCluster cluster, int number) =>
+        cluster.Areas[number % cluster.Areas.Count].Key($"r{number}");
 
     public static int Ring => RingNodes;
 
-    private Task<T?> AtLeaderAsync<T>(string key, string what, Func<RangeLeader, long, ValueTask<T>> call, Func<Failure, T> failed)
+    private Task<T?> AtLeaderAsync<T>(
+        string key,
+        string what,
+        Func<RangeLeader, long, ValueTask<T>> call,
+        Func<Failure, T> failed
+    )
         where T : class
     {
         var (range, descriptor) = _cluster.Catalog.Map.At(Encoding.UTF8.GetBytes(key));
@@ -376,8 +486,12 @@ internal sealed partial class TransactionClient
             _process,
             node.Name,
             what,
-            async () => node.LeadersOf(range) is [.., var leader] ? await call(leader, descriptor.Generation) : failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
+            async () =>
+                node.LeadersOf(range) is [.., var leader]
+                    ? await call(leader, descriptor.Generation)
+                    : failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
             TimeSpan.FromSeconds(1),
-            mayRepeat: false);
+            mayRepeat: false
+        );
     }
 }

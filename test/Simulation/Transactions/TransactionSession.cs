@@ -9,7 +9,8 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Transactions;
 
 /// <summary>
-/// One interactive transaction from its client's side: everything goes through the network to the node that coordinates, and is noted in a history.
+/// One interactive transaction from its client's side: everything goes through the network to the node that
+/// coordinates, and is noted in a history.
 /// </summary>
 internal sealed class TransactionSession
 {
@@ -28,7 +29,13 @@ internal sealed class TransactionSession
     private Timestamp _readTimestamp;
     private bool _isRepeated;
 
-    private TransactionSession(SimulatedCluster cluster, SimulatedProcess process, SimulatedNode node, TransactionHistory history, ClientTransaction transaction)
+    private TransactionSession(
+        SimulatedCluster cluster,
+        SimulatedProcess process,
+        SimulatedNode node,
+        TransactionHistory history,
+        ClientTransaction transaction
+    )
     {
         (_cluster, _process, _node, _history) = (cluster, process, node, history);
         _transaction = history.Begin(transaction);
@@ -48,11 +55,32 @@ internal sealed class TransactionSession
 
     /// <summary>Begins a transaction on a node.</summary>
     public static async Task<TransactionSession> BeginAsync(
-        SimulatedCluster cluster, SimulatedProcess process, SimulatedNode node, TransactionHistory history, IsolationLevel isolation, bool readOnly)
+        SimulatedCluster cluster,
+        SimulatedProcess process,
+        SimulatedNode node,
+        TransactionHistory history,
+        IsolationLevel isolation,
+        bool readOnly
+    )
     {
-        var session = new TransactionSession(cluster, process, node, history, new ClientTransaction { Client = process.Name, Isolation = isolation, Invoked = cluster.World.Now });
+        var session = new TransactionSession(
+            cluster,
+            process,
+            node,
+            history,
+            new ClientTransaction
+            {
+                Client = process.Name,
+                Isolation = isolation,
+                Invoked = cluster.World.Now,
+            }
+        );
         var options = new TransactionOptions(isolation, readOnly, Timestamp.Zero, TransactionLimits.DefaultDuration);
-        var begun = await session.CallAsync("begin", transactions => new ValueTask<TransactionBegun>(transactions.Begin(options)), ReadTimeout);
+        var begun = await session.CallAsync(
+            "begin",
+            transactions => new ValueTask<TransactionBegun>(transactions.Begin(options)),
+            ReadTimeout
+        );
         if (begun is not { Failure: null })
             return session.Broken();
         (session.Id, session._readTimestamp) = (begun.Id, begun.ReadTimestamp);
@@ -68,7 +96,11 @@ internal sealed class TransactionSession
             return default;
         if (_writes.TryGetValue(key, out var own))
             return (Encoding.UTF8.GetString(own.Value.Span), default);
-        var result = await CallAsync($"read {key} for {Id}", transactions => transactions.ReadAsync(Id, Encoding.UTF8.GetBytes(key), ReadTimeout), ReadTimeout + Margin);
+        var result = await CallAsync(
+            $"read {key} for {Id}",
+            transactions => transactions.ReadAsync(Id, Encoding.UTF8.GetBytes(key), ReadTimeout),
+            ReadTimeout + Margin
+        );
         if (result is not { Failure: null })
         {
             Broken();
@@ -90,8 +122,20 @@ internal sealed class TransactionSession
         if (!IsSound)
             return rows;
         ReadOnlyMemory<byte> start = Encoding.UTF8.GetBytes(prefix);
-        var query = new ScanQuery(start, ScanQuery.EndOfPrefix(start), Timestamp.Zero, KeyLimits.MaxScanLimit, Reverse: false, KeysOnly: false, ResumeKey: null);
-        var result = await CallAsync($"scan {prefix} for {Id}", transactions => transactions.ScanAsync(Id, query, ReadTimeout), ReadTimeout + Margin);
+        var query = new ScanQuery(
+            start,
+            ScanQuery.EndOfPrefix(start),
+            Timestamp.Zero,
+            KeyLimits.MaxScanLimit,
+            Reverse: false,
+            KeysOnly: false,
+            ResumeKey: null
+        );
+        var result = await CallAsync(
+            $"scan {prefix} for {Id}",
+            transactions => transactions.ScanAsync(Id, query, ReadTimeout),
+            ReadTimeout + Margin
+        );
         if (result is not { Failure: null, ResumeKey: null })
         {
             Broken();
@@ -118,7 +162,14 @@ internal sealed class TransactionSession
 
     /// <summary>Writes a key; it is sent with the commit.</summary>
     public void Write(string key, string value, WriteCondition condition = default) =>
-        _writes[key] = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(value), "", condition, null);
+        _writes[key] = new KeyWrite(
+            Encoding.UTF8.GetBytes(key),
+            WriteKind.Put,
+            Encoding.UTF8.GetBytes(value),
+            "",
+            condition,
+            null
+        );
 
     /// <summary>Commits.</summary>
     /// <param name="stamp">Makes a repetition one; null for none.</param>
@@ -128,7 +179,10 @@ internal sealed class TransactionSession
             return;
         _history.Update(_transaction = _transaction with { Steps = [.. _steps] });
         var result = await CallAsync(
-            $"commit {Id}", transactions => transactions.CommitAsync(Id, [.. _writes.Values], stamp, CommitTimeout), CommitTimeout + Margin);
+            $"commit {Id}",
+            transactions => transactions.CommitAsync(Id, [.. _writes.Values], stamp, CommitTimeout),
+            CommitTimeout + Margin
+        );
         if (result is { Failure: null })
         {
             _isRepeated = result.IsRepeated;
@@ -144,9 +198,18 @@ internal sealed class TransactionSession
         if (_transaction.Outcome != OperationOutcome.Unknown || Id.IsNone)
             return;
         var found = await _cluster.Network.CallAsync(
-            _process, node.Name, $"what became of {Id}",
-            async () => new Told(node.Transactions is { } transactions ? await transactions.Ranges.FindOutcomeAsync(Id, ReadTimeout) : null),
-            ReadTimeout * 3, mayRepeat: false);
+            _process,
+            node.Name,
+            $"what became of {Id}",
+            async () =>
+                new Told(
+                    node.Transactions is { } transactions
+                        ? await transactions.Ranges.FindOutcomeAsync(Id, ReadTimeout)
+                        : null
+                ),
+            ReadTimeout * 3,
+            mayRepeat: false
+        );
         End(found);
     }
 
@@ -156,9 +219,18 @@ internal sealed class TransactionSession
         if (_transaction.Outcome != OperationOutcome.Unknown || Id.IsNone)
             return;
         var found = await _cluster.Network.CallAsync(
-            _process, node.Name, $"give {Id} up",
-            async () => new Told(node.Transactions is { } transactions ? await transactions.Ranges.GiveUpAsync(Id, ReadTimeout) : null), ReadTimeout * 3,
-            mayRepeat: false);
+            _process,
+            node.Name,
+            $"give {Id} up",
+            async () =>
+                new Told(
+                    node.Transactions is { } transactions
+                        ? await transactions.Ranges.GiveUpAsync(Id, ReadTimeout)
+                        : null
+                ),
+            ReadTimeout * 3,
+            mayRepeat: false
+        );
         End(found);
     }
 
@@ -167,7 +239,10 @@ internal sealed class TransactionSession
     {
         if (_transaction.Outcome == OperationOutcome.Unknown)
             _history.Update(_transaction);
-        return new FinishedTransaction(Id, _transaction, _writes.Keys, _seen, _readTimestamp) { IsRepeated = _isRepeated };
+        return new FinishedTransaction(Id, _transaction, _writes.Keys, _seen, _readTimestamp)
+        {
+            IsRepeated = _isRepeated,
+        };
     }
 
     private void End(Told? told)
@@ -176,12 +251,15 @@ internal sealed class TransactionSession
             End(outcome.IsZero ? OperationOutcome.NotApplied : OperationOutcome.Ok, outcome);
     }
 
-    private void End(OperationOutcome outcome, Timestamp commit = default) => _history.Update(_transaction = _transaction with
-    {
-        Outcome = outcome,
-        CommitTimestamp = _writes.Count > 0 ? commit : default,
-        Returned = _cluster.World.Now,
-    });
+    private void End(OperationOutcome outcome, Timestamp commit = default) =>
+        _history.Update(
+            _transaction = _transaction with
+            {
+                Outcome = outcome,
+                CommitTimestamp = _writes.Count > 0 ? commit : default,
+                Returned = _cluster.World.Now,
+            }
+        );
 
     /// <summary>It goes no further, and nothing of it was ever sent to be committed.</summary>
     private TransactionSession Broken()
@@ -195,7 +273,15 @@ internal sealed class TransactionSession
     private sealed record Told(Timestamp? Outcome);
 
     private Task<T?> CallAsync<T>(string what, Func<NodeTransactions, ValueTask<T>> call, TimeSpan patience)
-        where T : class => _cluster.Network.CallAsync(_process, _node.Name, what, () => _node.Transactions is { } transactions ? call(transactions) : NeverAsync<T>(), patience, mayRepeat: false);
+        where T : class =>
+        _cluster.Network.CallAsync(
+            _process,
+            _node.Name,
+            what,
+            () => _node.Transactions is { } transactions ? call(transactions) : NeverAsync<T>(),
+            patience,
+            mayRepeat: false
+        );
 
     private static async ValueTask<T> NeverAsync<T>() => await new TaskCompletionSource<T>().Task;
 }

@@ -12,7 +12,11 @@ internal sealed class CommitWatch(SimulatedRange range, Transcript transcript, R
     {
         if (range.Director.Serving is not { } leader || leader.Replica.AppliedLsn <= _committed)
             return;
-        foreach (var record in leader.Replica.Log.ReplayFrom(_committed.Next).TakeWhile(record => record.Lsn <= leader.Replica.AppliedLsn))
+        foreach (
+            var record in leader
+                .Replica.Log.ReplayFrom(_committed.Next)
+                .TakeWhile(record => record.Lsn <= leader.Replica.AppliedLsn)
+        )
             transcript.Does(leader.Candidate.Node, $"range {range.Name} commits {words.Of(record)}");
         _committed = leader.Replica.AppliedLsn;
     }

@@ -5,8 +5,8 @@ using GrainDb.Simulation.Networks;
 namespace GrainDb.Simulation.Transcripts;
 
 /// <summary>
-/// A scene with a partition of an eventual keyspace: replicas on node1, node2 and node3, and two nodes that may keep hints.
-/// It tells what is on disk of one key.
+/// A scene with a partition of an eventual keyspace: replicas on node1, node2 and node3, and two nodes that may keep
+/// hints. It tells what is on disk of one key.
 /// </summary>
 internal sealed class EventualScene : Scene
 {
@@ -16,19 +16,22 @@ internal sealed class EventualScene : Scene
     public EventualScene(byte[] key)
     {
         _key = key;
-        Cluster = new EventualCluster(World, new EventualProfile
-        {
-            Policy = ConflictPolicy.Siblings,
-            Sloppy = false,
-            Network = LinkFaults.Good,
-            Cuts = false,
-            Crashes = false,
-            LosesDisks = false,
-            Moves = false,
-            Rounds = false,
-            WallOffset = TimeSpan.Zero,
-            CareInterval = TimeSpan.FromHours(1),
-        });
+        Cluster = new EventualCluster(
+            World,
+            new EventualProfile
+            {
+                Policy = ConflictPolicy.Siblings,
+                Sloppy = false,
+                Network = LinkFaults.Good,
+                Cuts = false,
+                Crashes = false,
+                LosesDisks = false,
+                Moves = false,
+                Rounds = false,
+                WallOffset = TimeSpan.Zero,
+                CareInterval = TimeSpan.FromHours(1),
+            }
+        );
         Watch(message => EventualWords.Of(message.Content), Look);
     }
 
@@ -43,10 +46,20 @@ internal sealed class EventualScene : Scene
             foreach (var replica in node.Replicas)
             {
                 var state = replica.Read(new StateRequest(replica.Id, Cluster.Newest.Version, _key)).State;
-                Tell(node.Name, "replica", state.IsEmpty ? "has nothing on disk" : $"has {EventualWords.State(_key, state)} on disk");
+                Tell(
+                    node.Name,
+                    "replica",
+                    state.IsEmpty ? "has nothing on disk" : $"has {EventualWords.State(_key, state)} on disk"
+                );
             }
 
-            Tell(node.Name, "hints", node.Hints!.Targets is [var target, ..] ? $"has a hint for {target.Node} on disk" : "has no hint any more");
+            Tell(
+                node.Name,
+                "hints",
+                node.Hints!.Targets is [var target, ..]
+                    ? $"has a hint for {target.Node} on disk"
+                    : "has no hint any more"
+            );
         }
     }
 

@@ -15,8 +15,17 @@ internal static class EventualTranscripts
         scene.Transcript.Begin();
         scene.Transcript.Note("node3 is killed");
         scene.Cluster.Node("node3").Crash(CrashOutcome.KeepUnsynced);
-        var write = new EventualWrite { Key = key, Kind = EventualWriteKind.Put, Value = Encoding.UTF8.GetBytes("3") };
-        scene.Until(scene.Ask("node1", write, () => new ValueTask<EventualWriteResult>(scene.Cluster.Node("node1").WriteAsync(write, EventualLevel.Quorum))));
+        var write = new EventualWrite
+        {
+            Key = key,
+            Kind = EventualWriteKind.Put,
+            Value = Encoding.UTF8.GetBytes("3"),
+        };
+        scene.Until(
+            scene.Ask("node1", write, () =>
+                new ValueTask<EventualWriteResult>(scene.Cluster.Node("node1").WriteAsync(write, EventualLevel.Quorum))
+            )
+        );
         scene.Wait(TimeSpan.FromSeconds(1));
         scene.Transcript.Note("node3 starts again");
         scene.Cluster.Node("node3").Start();

@@ -12,27 +12,38 @@ namespace GrainDb.Simulation.Transcripts;
 internal sealed class RangeScene : Scene
 {
     /// <param name="nodes">Nodes. The first three vote in the first range.</param>
-    /// <param name="ranges">Ranges. Where there are several their replication is left out, and what they commit is told.</param>
+    /// <param name="ranges">
+    /// Ranges. Where there are several their replication is left out, and what they commit is told.
+    /// </param>
     /// <param name="windowBytes">Newest records that a leader keeps in memory.</param>
     public RangeScene(int nodes, int ranges = 1, int windowBytes = 8 << 20)
     {
-        Cluster = new SimulatedCluster(World, new Profile
-        {
-            Nodes = nodes,
-            Ranges = ranges,
-            TransactionClients = ranges > 1 ? 1 : 0,
-            HasDirector = false,
-            Replication = ReplicationOptions.Default with { MaxWindowBytes = windowBytes },
-        });
+        Cluster = new SimulatedCluster(
+            World,
+            new Profile
+            {
+                Nodes = nodes,
+                Ranges = ranges,
+                TransactionClients = ranges > 1 ? 1 : 0,
+                HasDirector = false,
+                Replication = ReplicationOptions.Default with { MaxWindowBytes = windowBytes },
+            }
+        );
         var words = new RangeWords(Cluster, Transcript);
         if (ranges == 1)
         {
-            Watch(message => words.Of(message.Content, message.Request), new ReplicaWatch(Cluster, Range, Transcript, words).Look);
+            Watch(
+                message => words.Of(message.Content, message.Request),
+                new ReplicaWatch(Cluster, Range, Transcript, words).Look
+            );
         }
         else
         {
             var commits = Cluster.Ranges.Select(range => new CommitWatch(range, Transcript, words)).ToList();
-            Watch(message => IsReplication(message) ? null : words.Of(message.Content, message.Request), () => commits.ForEach(watch => watch.Look()));
+            Watch(
+                message => IsReplication(message) ? null : words.Of(message.Content, message.Request),
+                () => commits.ForEach(watch => watch.Look())
+            );
         }
     }
 
@@ -80,5 +91,10 @@ internal sealed class RangeScene : Scene
     }
 
     private static bool IsReplication(Message message) =>
-        (message.Request ?? message.Content) is PromiseRequest or AppendRequest or FetchRequest or SnapshotChunk or ReleaseNotice;
+        (message.Request ?? message.Content)
+            is PromiseRequest
+                or AppendRequest
+                or FetchRequest
+                or SnapshotChunk
+                or ReleaseNotice;
 }

@@ -6,8 +6,15 @@ using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>Tells what an event changed in a range's replicas and leaders: promises, records on disk, commits, who serves.</summary>
-internal sealed class ReplicaWatch(SimulatedCluster cluster, SimulatedRange range, Transcript transcript, RangeWords words)
+/// <summary>
+/// Tells what an event changed in a range's replicas and leaders: promises, records on disk, commits, who serves.
+/// </summary>
+internal sealed class ReplicaWatch(
+    SimulatedCluster cluster,
+    SimulatedRange range,
+    Transcript transcript,
+    RangeWords words
+)
 {
     private readonly Dictionary<Guid, Seen> _replicas = [];
     private readonly Dictionary<RangeLeader, bool> _leaders = [];
@@ -36,7 +43,12 @@ internal sealed class ReplicaWatch(SimulatedCluster cluster, SimulatedRange rang
                 Look(node, replica);
             foreach (var leader in node.LeadersOf(range))
                 Look(node, leader);
-            foreach (var gone in _replicas.Where(seen => seen.Value.Node == node && !node.Holds(seen.Key)).Select(seen => seen.Key).ToList())
+            foreach (
+                var gone in _replicas
+                    .Where(seen => seen.Value.Node == node && !node.Holds(seen.Key))
+                    .Select(seen => seen.Key)
+                    .ToList()
+            )
             {
                 transcript.Does(node.Name, "deletes its replica");
                 _replicas.Remove(gone);
@@ -56,13 +68,19 @@ internal sealed class ReplicaWatch(SimulatedCluster cluster, SimulatedRange rang
         seen.Promise = promise;
         LookAtLog(node, replica.Log, seen);
         if (replica.AppliedLsn > seen.Applied && seen.Log.ContainsKey(replica.AppliedLsn.Value))
-            transcript.Does(node.Name, $"{(node.LeadersOf(range).Count > 0 ? "commits" : "applies")} up to {replica.AppliedLsn}");
+            transcript.Does(
+                node.Name,
+                $"{(node.LeadersOf(range).Count > 0 ? "commits" : "applies")} up to {replica.AppliedLsn}"
+            );
         seen.Applied = replica.AppliedLsn;
     }
 
     private void LookAtLog(SimulatedNode node, WriteAheadLog log, Seen seen)
     {
-        var dropped = seen.Log.Where(record => record.Key > log.LastLsn.Value || IsAnother(record)).Select(record => record.Key).ToList();
+        var dropped = seen
+            .Log.Where(record => record.Key > log.LastLsn.Value || IsAnother(record))
+            .Select(record => record.Key)
+            .ToList();
         if (dropped.Count > 0)
         {
             transcript.Does(node.Name, $"drops {string.Join(", ", dropped)} from its log");
@@ -85,14 +103,19 @@ internal sealed class ReplicaWatch(SimulatedCluster cluster, SimulatedRange rang
             transcript.Does(node.Name, $"has {string.Join(", ", added.Select(record => words.Of(record)))} on disk");
 
         bool IsAnother(KeyValuePair<ulong, Epoch> record) =>
-            record.Key >= log.FirstLsn.Value && log.TryGetEpoch(new(record.Key), out var epoch) && epoch != record.Value;
+            record.Key >= log.FirstLsn.Value
+            && log.TryGetEpoch(new(record.Key), out var epoch)
+            && epoch != record.Value;
     }
 
     private void Look(SimulatedNode node, RangeLeader leader)
     {
         var serves = leader is { HasLease: true, IsStopped: false } && range.Checks.HasServed(leader);
         if (serves != _leaders.GetValueOrDefault(leader))
-            transcript.Does(node.Name, serves ? $"serves as the leader of epoch {leader.Epoch}" : "has no lease any more");
+            transcript.Does(
+                node.Name,
+                serves ? $"serves as the leader of epoch {leader.Epoch}" : "has no lease any more"
+            );
         _leaders[leader] = serves;
     }
 }

@@ -3,7 +3,9 @@ using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>A cluster without chance, one client, and what is told of them. Only that happens which the transcript is about.</summary>
+/// <summary>
+/// A cluster without chance, one client, and what is told of them. Only that happens which the transcript is about.
+/// </summary>
 internal abstract class Scene
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -49,7 +51,9 @@ internal abstract class Scene
             throw Stuck();
     }
 
-    /// <summary>Tells of every message, and of every change that <paramref name="look"/> finds after an event.</summary>
+    /// <summary>
+    /// Tells of every message, and of every change that <paramref name="look"/> finds after an event.
+    /// </summary>
     protected void Watch(Func<Message, string?> words, Action look)
     {
         Network.Attach(_client);
@@ -69,5 +73,6 @@ internal abstract class Scene
         }
     }
 
-    private InvalidOperationException Stuck() => new($"the course does not go on: {string.Join('\n', World.Failures)}\n{Transcript}");
+    private InvalidOperationException Stuck() =>
+        new($"the course does not go on: {string.Join('\n', World.Failures)}\n{Transcript}");
 }

@@ -6,7 +6,10 @@ using GrainDb.Simulation.Transactions;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>The courses to which docs/protocols/transactions.md links. Range k is led by node1, range l by node2; node3 coordinates.</summary>
+/// <summary>
+/// The courses to which docs/protocols/transactions.md links. Range k is led by node1, range l by node2; node3
+/// coordinates.
+/// </summary>
 internal static class TransactionTranscripts
 {
     public static Scene Commit()
@@ -46,8 +49,11 @@ internal static class TransactionTranscripts
     private static Task<TransactResult?> WriteBoth(RangeScene scene)
     {
         var request = new TransactRequest { Writes = [Put("kiwis", "3"), Put("lemons", "5")] };
-        return scene.Ask("node3", request, async () => await scene.Cluster.Node("node3").Transactions!.TransactAsync(request, TimeSpan.FromSeconds(2)));
+        return scene.Ask("node3", request, async () =>
+            await scene.Cluster.Node("node3").Transactions!.TransactAsync(request, TimeSpan.FromSeconds(2))
+        );
     }
 
-    private static TransactWrite Put(string key, string value) => new(DataKeyspace.Name, RangeScene.Put(key, value), null);
+    private static TransactWrite Put(string key, string value) =>
+        new(DataKeyspace.Name, RangeScene.Put(key, value), null);
 }

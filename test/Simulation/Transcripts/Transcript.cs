@@ -6,7 +6,9 @@ using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>What happened in a world without chance, one line an event: milliseconds since the transcript began, who, what.</summary>
+/// <summary>
+/// What happened in a world without chance, one line an event: milliseconds since the transcript began, who, what.
+/// </summary>
 internal sealed class Transcript(World world)
 {
     private readonly StringBuilder _lines = new();
@@ -16,7 +18,10 @@ internal sealed class Transcript(World world)
     public void Begin()
     {
         // Timestamps of the database have whole milliseconds, so the transcript begins with one.
-        world.RunUntil(() => false, new TimeSpan(TimeSpan.TicksPerMillisecond - (world.Now % TimeSpan.TicksPerMillisecond)));
+        world.RunUntil(
+            () => false,
+            new TimeSpan(TimeSpan.TicksPerMillisecond - (world.Now % TimeSpan.TicksPerMillisecond))
+        );
         _began = world.Now;
     }
 
@@ -24,7 +29,8 @@ internal sealed class Transcript(World world)
     public void Does(string who, string what) => Write(who, what);
 
     /// <summary>What a process tells another one.</summary>
-    public void Tells(Message message, string what, bool isLost) => Write($"{message.From} → {message.To}", isLost ? $"{what}  (lost)" : what);
+    public void Tells(Message message, string what, bool isLost) =>
+        Write($"{message.From} → {message.To}", isLost ? $"{what}  (lost)" : what);
 
     /// <summary>What is done to the cluster.</summary>
     public void Note(string what) => Write("***", what);
@@ -32,8 +38,13 @@ internal sealed class Transcript(World world)
     /// <summary>A timestamp as the time column has it.</summary>
     public string Text(Timestamp timestamp)
     {
-        var milliseconds = (timestamp.ToTime() - Clocks.NodeClock.Beginning - new TimeSpan(_began ?? 0)).TotalMilliseconds;
-        return string.Create(CultureInfo.InvariantCulture, $"@{milliseconds:0}{(timestamp.Counter > 0 ? $".{timestamp.Counter}" : "")}");
+        var milliseconds = (
+            timestamp.ToTime() - Clocks.NodeClock.Beginning - new TimeSpan(_began ?? 0)
+        ).TotalMilliseconds;
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"@{milliseconds:0}{(timestamp.Counter > 0 ? $".{timestamp.Counter}" : "")}"
+        );
     }
 
     public override string ToString() => _lines.ToString();
@@ -41,6 +52,9 @@ internal sealed class Transcript(World world)
     private void Write(string who, string what)
     {
         if (_began is { } began)
-            _lines.Append(CultureInfo.InvariantCulture, $"{new TimeSpan(world.Now - began).TotalMilliseconds,7:F1}  {who,-15}  {what}\n");
+            _lines.Append(
+                CultureInfo.InvariantCulture,
+                $"{new TimeSpan(world.Now - began).TotalMilliseconds, 7:F1}  {who, -15}  {what}\n"
+            );
     }
 }

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using GrainDb.LoadTool.Commands;
 
-// One thread waits for all sockets and runs what follows a response at once: no hand-over to the thread pool per request.
-// Must be set before the first socket exists; a value from outside wins.
+// One thread waits for all sockets and runs what follows a response at once: no hand-over to the thread pool per
+// request. Must be set before the first socket exists; a value from outside wins.
 SetDefault("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 SetDefault("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", "1");
 
@@ -24,7 +24,9 @@ try
         ["count", .. var rest] => await CountCommand.RunAsync(rest, interrupted.Token),
         ["orders", .. var rest] => await OrdersCommand.RunAsync(rest, interrupted.Token),
         ["import", .. var rest] => await ImportCommand.RunAsync(rest, interrupted.Token),
-        _ => throw new UsageException("commands: run, fill, record, verify, race, count, orders, import; see test/Tools/LoadTool/README.md"),
+        _ => throw new UsageException(
+            "commands: run, fill, record, verify, race, count, orders, import; see test/Tools/LoadTool/README.md"
+        ),
     };
     return interrupted.IsCancellationRequested ? Interrupted : code;
 }

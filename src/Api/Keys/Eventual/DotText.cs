@@ -13,10 +13,17 @@ internal static class DotText
     public static bool TryParse(string text, out Dot dot)
     {
         dot = default;
-        if (text.Length <= ActorLength + 1
+        if (
+            text.Length <= ActorLength + 1
             || text[ActorLength] != '-'
             || !Guid.TryParseExact(text.AsSpan(0, ActorLength), "N", out var actor)
-            || !ulong.TryParse(text.AsSpan(ActorLength + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var counter))
+            || !ulong.TryParse(
+                text.AsSpan(ActorLength + 1),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var counter
+            )
+        )
             return false;
         dot = new(actor, counter);
         return true;

@@ -9,13 +9,28 @@ namespace GrainDb.Api.Keys.Eventual;
 
 internal static class EventualAnswers
 {
-    /// <summary>Writes a single value like a strong keyspace, or all concurrent values with status 300. Returns a failure if there is none.</summary>
-    public static async ValueTask<Failure?> WriteAsync(HttpContext context, EventualReadResult result, EventualContent content, ReadPrecondition? precondition)
+    /// <summary>
+    /// Writes a single value like a strong keyspace, or all concurrent values with status 300. Returns a failure if
+    /// there is none.
+    /// </summary>
+    public static async ValueTask<Failure?> WriteAsync(
+        HttpContext context,
+        EventualReadResult result,
+        EventualContent content,
+        ReadPrecondition? precondition
+    )
     {
         if (content.Values is [] or [_])
         {
             var single = content.Values is [var value]
-                ? new ReadResult { Found = true, Version = value.Version, ContentType = value.ContentType, Value = value.Value, ExpiresAt = value.ExpiresAt }
+                ? new ReadResult
+                {
+                    Found = true,
+                    Version = value.Version,
+                    ContentType = value.ContentType,
+                    Value = value.Value,
+                    ExpiresAt = value.ExpiresAt,
+                }
                 : new ReadResult();
             return await KeyAnswers.WriteAsync(context, single, precondition, Timestamp.Zero);
         }
@@ -41,7 +56,8 @@ internal static class EventualAnswers
         return null;
     }
 
-    public static int StatusOf(EventualContent content) => content.Values.Count > 1 ? StatusCodes.Status300MultipleChoices : StatusCodes.Status200OK;
+    public static int StatusOf(EventualContent content) =>
+        content.Values.Count > 1 ? StatusCodes.Status300MultipleChoices : StatusCodes.Status200OK;
 
     /// <summary>Writes the members of a read's result in a batch, after its status.</summary>
     public static void WriteMembers(Utf8JsonWriter writer, EventualContent content, ReadOnlyMemory<byte> context)

@@ -15,24 +15,31 @@ public sealed record EventualVoteView
 {
     public required string Node { get; init; }
 
-    [Description("ok; pending: the coordinator had enough other replies; timeout: it cannot be reached, or did not answer in time; error: "
-        + "it answered with an error; hinted: "
-        + "it did not store the write, and another node keeps a hint for it; needsRepair: it answered, but does not count until it is repaired.")]
+    [Description(
+        "ok; pending: the coordinator had enough other replies; timeout: it cannot be reached, "
+            + "or did not answer in time; error: it answered with an error; hinted: it did not store the write, "
+            + "and another node keeps a hint for it; needsRepair: it answered, but does not count until it is repaired."
+    )]
     public required string Reply { get; init; }
 
-    [Description("Of a read: the version vector of its state of the key, by incarnation and counter; null when not known.")]
+    [Description(
+        "Of a read: the version vector of its state of the key, by incarnation and counter; null when not known."
+    )]
     public required string? Clock { get; init; }
 
     [Description("Of a read: whether it lacked a write that the answer includes.")]
     public required bool Stale { get; init; }
 
-    internal static IReadOnlyList<EventualVoteView> Of(IReadOnlyList<EventualVote> votes) => [.. votes.Select(vote => new EventualVoteView
-    {
-        Node = vote.Node,
-        Reply = EventualHeaders.NameOf(vote.Reply),
-        Clock = vote.Clock.Length > 0 ? vote.Clock : null,
-        Stale = vote.IsStale,
-    })];
+    internal static IReadOnlyList<EventualVoteView> Of(IReadOnlyList<EventualVote> votes) =>
+        [
+            .. votes.Select(vote => new EventualVoteView
+            {
+                Node = vote.Node,
+                Reply = EventualHeaders.NameOf(vote.Reply),
+                Clock = vote.Clock.Length > 0 ? vote.Clock : null,
+                Stale = vote.IsStale,
+            }),
+        ];
 }
 
 /// <summary>Explains how a write of an eventual key was carried out.</summary>
@@ -61,17 +68,23 @@ public sealed record EventualWriteExplanation
     [Description("The replies of the replicas up to the answer. The write goes to all of them.")]
     public required IReadOnlyList<EventualVoteView> Replicas { get; init; }
 
-    internal static EventualWriteExplanation Of(EventualRequest request, EventualWriteResult result) => new()
-    {
-        Level = EventualLevels.NameOf(request.Level, write: true),
-        Needed = EventualLevels.Needed(request.Level, request.Keyspace),
-        Version = result.Version.ToString(),
-        Dot = DotText.Format(result.Dot),
-        Existed = result.Existed,
-        Context = ContextText.Format(result.Context),
-        ServedBy = new CoordinatorView(result.Region, result.Partition.Value, result.Coordinator, EventualHeaders.Coordinator),
-        Replicas = EventualVoteView.Of(result.Replicas),
-    };
+    internal static EventualWriteExplanation Of(EventualRequest request, EventualWriteResult result) =>
+        new()
+        {
+            Level = EventualLevels.NameOf(request.Level, write: true),
+            Needed = EventualLevels.Needed(request.Level, request.Keyspace),
+            Version = result.Version.ToString(),
+            Dot = DotText.Format(result.Dot),
+            Existed = result.Existed,
+            Context = ContextText.Format(result.Context),
+            ServedBy = new CoordinatorView(
+                result.Region,
+                result.Partition.Value,
+                result.Coordinator,
+                EventualHeaders.Coordinator
+            ),
+            Replicas = EventualVoteView.Of(result.Replicas),
+        };
 }
 
 /// <summary>A current value, without its bytes.</summary>
@@ -104,18 +117,39 @@ public sealed record EventualReadExplanation
     [Description("The replies of the replicas up to the answer.")]
     public required IReadOnlyList<EventualVoteView> Replicas { get; init; }
 
-    [Description("Whether the coordinator sent missing writes to a replica before the answer. It also repairs replicas that answer later.")]
+    [Description(
+        "Whether the coordinator sent missing writes to a replica before the answer. "
+            + "It also repairs replicas that answer later."
+    )]
     public required bool RepairTriggered { get; init; }
 
-    internal static EventualReadExplanation Of(EventualRequest request, EventualReadResult result, EventualContent content) => new()
-    {
-        Level = EventualLevels.NameOf(request.Level, write: false),
-        Needed = EventualLevels.Needed(request.Level, request.Keyspace),
-        Found = content.Exists,
-        Values = [.. content.Values.Select(value => new EventualValueView(value.Version.ToString(), DotText.Format(value.Dot), MediaType.ToServe(value.ContentType), value.Value.Length))],
-        Context = result.Context.IsEmpty || result.State.IsEmpty ? null : ContextText.Format(result.Context),
-        ServedBy = new CoordinatorView(result.Region, result.Partition.Value, result.Coordinator, EventualHeaders.Coordinator),
-        Replicas = EventualVoteView.Of(result.Replicas),
-        RepairTriggered = result.IsRepaired,
-    };
+    internal static EventualReadExplanation Of(
+        EventualRequest request,
+        EventualReadResult result,
+        EventualContent content
+    ) =>
+        new()
+        {
+            Level = EventualLevels.NameOf(request.Level, write: false),
+            Needed = EventualLevels.Needed(request.Level, request.Keyspace),
+            Found = content.Exists,
+            Values =
+            [
+                .. content.Values.Select(value => new EventualValueView(
+                    value.Version.ToString(),
+                    DotText.Format(value.Dot),
+                    MediaType.ToServe(value.ContentType),
+                    value.Value.Length
+                )),
+            ],
+            Context = result.Context.IsEmpty || result.State.IsEmpty ? null : ContextText.Format(result.Context),
+            ServedBy = new CoordinatorView(
+                result.Region,
+                result.Partition.Value,
+                result.Coordinator,
+                EventualHeaders.Coordinator
+            ),
+            Replicas = EventualVoteView.Of(result.Replicas),
+            RepairTriggered = result.IsRepaired,
+        };
 }

@@ -7,7 +7,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Keys.Eventual;
 
-/// <summary>Handles PUT, GET and DELETE of one key of an eventual keyspace. <see cref="KeysApi"/> calls it once it knows the keyspace's family.</summary>
+/// <summary>
+/// Handles PUT, GET and DELETE of one key of an eventual keyspace. <see cref="KeysApi"/> calls it once it knows the
+/// keyspace's family.
+/// </summary>
 internal sealed class EventualKeysApi(IEventualStore store, IEventualStates states, ApiOptions options)
 {
     /// <summary>Largest value: the smaller limit of the cluster and of eventual keyspaces.</summary>
@@ -49,7 +52,16 @@ internal sealed class EventualKeysApi(IEventualStore store, IEventualStates stat
         var request = EventualRequest.Of(context, address, keyspace, states, write: true);
         if (request.Explain)
             throw BadInput.Request("Only GET and PUT of one key support explain=true.");
-        var result = await WriteAsync(context, request, new EventualWrite { Key = request.Key, Kind = EventualWriteKind.Delete, Context = request.Context });
+        var result = await WriteAsync(
+            context,
+            request,
+            new EventualWrite
+            {
+                Key = request.Key,
+                Kind = EventualWriteKind.Delete,
+                Context = request.Context,
+            }
+        );
         if (result.Failure is not null)
             return result.Failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
@@ -58,7 +70,8 @@ internal sealed class EventualKeysApi(IEventualStore store, IEventualStates stat
 
     public async ValueTask<Failure?> GetAsync(HttpContext context, KeyAddress address, KeyspaceDescriptor keyspace)
     {
-        await SocketThreadMiddleware.LeaveAsync(); // merging siblings can take long, and opening a partition waits for the disk
+        // Merging siblings can take long, and opening a partition waits for the disk.
+        await SocketThreadMiddleware.LeaveAsync();
         var request = EventualRequest.Of(context, address, keyspace, states, write: false);
         request.RequireValues();
         var explain = request.Explain;
@@ -66,23 +79,44 @@ internal sealed class EventualKeysApi(IEventualStore store, IEventualStates stat
         if (explain && (precondition is not null || HttpMethods.IsHead(context.Request.Method)))
             throw BadInput.Request("Only GET without If-Match and If-None-Match supports explain=true.");
 
-        var result = await store.ReadAsync(keyspace.Name, request.Key, request.Level, request.Timeout, context.RequestAborted);
+        var result = await store.ReadAsync(
+            keyspace.Name,
+            request.Key,
+            request.Level,
+            request.Timeout,
+            context.RequestAborted
+        );
         EventualHeaders.SetRead(context.Response.Headers, result);
         if (result.Failure is not null)
             return result.Failure;
         var content = states.Read(keyspace.Conflict, result.State, result.Now);
         if (!explain)
             return await EventualAnswers.WriteAsync(context, result, content, precondition);
-        await context.Response.WriteAsJsonAsync(EventualReadExplanation.Of(request, result, content), context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(
+            EventualReadExplanation.Of(request, result, content),
+            context.RequestAborted
+        );
         return null;
     }
 
-    public static int StatusOfPut(EventualWriteResult result) => result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created;
+    public static int StatusOfPut(EventualWriteResult result) =>
+        result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created;
 
-    private async ValueTask<EventualWriteResult> WriteAsync(HttpContext context, EventualRequest request, EventualWrite write)
+    private async ValueTask<EventualWriteResult> WriteAsync(
+        HttpContext context,
+        EventualRequest request,
+        EventualWrite write
+    )
     {
         var stamp = RequestHash.Stamp(request.IdempotencyKey, request.Keyspace.Name, write);
-        var result = await store.WriteAsync(request.Keyspace.Name, write, request.Level, stamp, request.Timeout, context.RequestAborted);
+        var result = await store.WriteAsync(
+            request.Keyspace.Name,
+            write,
+            request.Level,
+            stamp,
+            request.Timeout,
+            context.RequestAborted
+        );
         EventualHeaders.SetWritten(context.Response.Headers, result);
         return result;
     }

@@ -21,21 +21,32 @@ internal readonly record struct EventualRequest(
     TimeSpan Timeout,
     EventualLevel Level,
     ReadOnlyMemory<byte> Context,
-    string? IdempotencyKey)
+    string? IdempotencyKey
+)
 {
     /// <summary>Parses the headers of a request whose target is parsed already.</summary>
     /// <exception cref="GrainDbException">The request is invalid, or eventual keyspaces do not support it.</exception>
-    public static EventualRequest Of(HttpContext context, KeyAddress address, KeyspaceDescriptor keyspace, IEventualStates states, bool write)
+    public static EventualRequest Of(
+        HttpContext context,
+        KeyAddress address,
+        KeyspaceDescriptor keyspace,
+        IEventualStates states,
+        bool write
+    )
     {
         var key = address.RequireKey();
         var headers = context.Request.Headers;
         KeyRequest.RefuseEncoding(headers);
         if (address.Query.Has(KeysApi.AsOfParameter))
-            throw BadInput.Unsupported($"Eventual keyspaces do not support asOf: '{keyspace.Name}' keeps no old versions.");
+            throw BadInput.Unsupported(
+                $"Eventual keyspaces do not support asOf: '{keyspace.Name}' keeps no old versions."
+            );
         if (write && (headers.IfMatch.Count > 0 || headers.IfNoneMatch.Count > 0))
-            throw BadInput.Unsupported("Writes to eventual keyspaces do not support If-Match and If-None-Match, "
-                + $"because each replica of '{keyspace.Name}' accepts writes "
-                + $"without asking the others. Use {KeyRequest.ContextHeader} instead.");
+            throw BadInput.Unsupported(
+                "Writes to eventual keyspaces do not support If-Match and If-None-Match, "
+                    + $"because each replica of '{keyspace.Name}' accepts writes "
+                    + $"without asking the others. Use {KeyRequest.ContextHeader} instead."
+            );
         if (!write)
         {
             if (headers.ContainsKey(KeyRequest.ContextHeader))
@@ -43,7 +54,8 @@ internal readonly record struct EventualRequest(
             Idempotency.IdempotencyKey.Refuse(headers, "reads change nothing.");
         }
 
-        // The token has no effect on eventual keyspaces. Accept it anyway, because clients may send it with every request.
+        // The token has no effect on eventual keyspaces. Accept it anyway, because clients may send it with every
+        // request.
         SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader));
         return new(
             keyspace,
@@ -51,8 +63,16 @@ internal readonly record struct EventualRequest(
             address.Query,
             KeyRequest.ReadTimeout(headers),
             EventualLevels.Of(headers, address.Query, keyspace, write),
-            write ? ContextText.Parse(Headers.Single(headers, KeyRequest.ContextHeader), KeyRequest.ContextHeader, key, states) : default,
-            write ? Idempotency.IdempotencyKey.Read(context) : null);
+            write
+                ? ContextText.Parse(
+                    Headers.Single(headers, KeyRequest.ContextHeader),
+                    KeyRequest.ContextHeader,
+                    key,
+                    states
+                )
+                : default,
+            write ? Idempotency.IdempotencyKey.Read(context) : null
+        );
     }
 
     public bool Explain => Query.Flag(KeyRequest.ExplainParameter);
@@ -61,9 +81,12 @@ internal readonly record struct EventualRequest(
     public void RequireValues()
     {
         if (IsCrdt(Keyspace))
-            throw BadInput.Unsupported($"Keys of '{Keyspace.Name}' have the data type {KeyspaceFinder.NameOf(Keyspace.Conflict)}, not values; "
-                + $"use /v1/crdt/{Keyspace.Name}/{{key}}.");
+            throw BadInput.Unsupported(
+                $"Keys of '{Keyspace.Name}' have the data type {KeyspaceFinder.NameOf(Keyspace.Conflict)}, not values; "
+                    + $"use /v1/crdt/{Keyspace.Name}/{{key}}."
+            );
     }
 
-    public static bool IsCrdt(KeyspaceDescriptor keyspace) => keyspace.Conflict is not (ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins);
+    public static bool IsCrdt(KeyspaceDescriptor keyspace) =>
+        keyspace.Conflict is not (ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins);
 }

@@ -9,18 +9,21 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// What a reader has seen of a key. Clients get it with each read and return it unchanged with their next write (<c>GrainDb-Context</c>).
+/// What a reader has seen of a key. Clients get it with each read and return it unchanged with their next write
+/// (<c>GrainDb-Context</c>).
 /// <para>
-/// The hash of the key and the checksum detect mistakes; they are not a signature. Counters are positions in logs that all keys of a partition share.
-/// So the context of one key would cover most writes of another, and using the wrong one would silently supersede values. A client that may write a
-/// key can still invent a context that it never read.
+/// The hash of the key and the checksum detect mistakes; they are not a signature. Counters are positions in logs that
+/// all keys of a partition share. So the context of one key would cover most writes of another, and using the wrong one
+/// would silently supersede values. A client that may write a key can still invent a context that it never read.
 /// </para>
 /// <code>
 /// u8 format version, 2 · vector · u64 newest timestamp · u32 hash of the key · u32 CRC-32C of everything before      written in base64url
 /// </code>
 /// </summary>
 /// <param name="Seen">The writes that the reader has seen.</param>
-/// <param name="Newest">No value that the reader has seen is newer. The next write gets a later timestamp, whichever node's clock it uses.</param>
+/// <param name="Newest">
+/// No value that the reader has seen is newer. The next write gets a later timestamp, whichever node's clock it uses.
+/// </param>
 /// <param name="KeyHash">The hash of the key that was read (<see cref="HashOf"/>).</param>
 public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint KeyHash)
 {
@@ -59,7 +62,12 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     /// <param name="key">The key to be written with the context.</param>
     /// <param name="context">The context.</param>
     /// <param name="problem">Why the result is false; otherwise empty.</param>
-    public static bool TryDecode(ReadOnlyMemory<byte> bytes, ReadOnlySpan<byte> key, [NotNullWhen(true)] out CausalContext? context, out string problem)
+    public static bool TryDecode(
+        ReadOnlyMemory<byte> bytes,
+        ReadOnlySpan<byte> key,
+        [NotNullWhen(true)] out CausalContext? context,
+        out string problem
+    )
     {
         context = null;
         problem = "";
@@ -75,7 +83,11 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
             return false;
         }
 
-        if (bytes.Length < sizeof(uint) || System.Buffers.Binary.BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span[^sizeof(uint)..]) != Crc32C.Compute(bytes.Span[..^sizeof(uint)]))
+        if (
+            bytes.Length < sizeof(uint)
+            || System.Buffers.Binary.BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span[^sizeof(uint)..])
+                != Crc32C.Compute(bytes.Span[..^sizeof(uint)])
+        )
         {
             problem = "the context is damaged; send it exactly as a read returned it";
             return false;
@@ -109,7 +121,12 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
 
     /// <summary>Decodes a context in base64url.</summary>
     /// <inheritdoc cref="TryDecode"/>
-    public static bool TryParse(string token, ReadOnlySpan<byte> key, [NotNullWhen(true)] out CausalContext? context, out string problem)
+    public static bool TryParse(
+        string token,
+        ReadOnlySpan<byte> key,
+        [NotNullWhen(true)] out CausalContext? context,
+        out string problem
+    )
     {
         ArgumentNullException.ThrowIfNull(token);
         context = null;

@@ -4,17 +4,19 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The state of one eventual key: a dotted version vector set. Its context names every write that it has seen. Its siblings are those writes that no other
-/// write has superseded. Immutable.
+/// The state of one eventual key: a dotted version vector set. Its context names every write that it has seen. Its
+/// siblings are those writes that no other write has superseded. Immutable.
 /// <para>
-/// Invariants: the context covers the dot of every sibling, and siblings are ordered by dot. <see cref="Merge"/> is commutative, associative and idempotent.
-/// So replicas that have seen the same writes have equal states, in whatever order and however often they merged them. A write that the context covers and that
-/// is not a sibling is superseded for good.
+/// Invariants: the context covers the dot of every sibling, and siblings are ordered by dot. <see cref="Merge"/> is
+/// commutative, associative and idempotent. So replicas that have seen the same writes have equal states, in whatever
+/// order and however often they merged them. A write that the context covers and that is not a sibling is superseded
+/// for good.
 /// </para>
 /// <para>
-/// Source: Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores" (2014). Their sets have a
-/// list for each actor, whose positions are the counters. Here every sibling has its own counter. So counters may have gaps, because they are LSNs, and each
-/// sibling can be dropped separately.
+/// Source: Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and Accurate Causality Tracking for Eventually
+/// Consistent Stores" (2014). Their sets have a list for each actor, whose positions are the counters. Here every
+/// sibling has its own counter. So counters may have gaps, because they are LSNs, and each sibling can be dropped
+/// separately.
 /// </para>
 /// </summary>
 public sealed class DottedSet : IEquatable<DottedSet>
@@ -40,13 +42,16 @@ public sealed class DottedSet : IEquatable<DottedSet>
     public bool IsEmpty => Context.Count == 0;
 
     /// <summary>The largest timestamp of a sibling; zero if there is none.</summary>
-    public Timestamp NewestTimestamp => _siblings.Aggregate(Timestamp.Zero, (newest, sibling) => Timestamp.Later(newest, sibling.Timestamp));
+    public Timestamp NewestTimestamp =>
+        _siblings.Aggregate(Timestamp.Zero, (newest, sibling) => Timestamp.Later(newest, sibling.Timestamp));
 
     /// <summary>The number of bytes of all values.</summary>
     public long StoredBytes => _siblings.Sum(sibling => (long)sibling.Stored.Length);
 
     /// <summary>Creates a state from its parts.</summary>
-    /// <exception cref="InvalidDataException">The siblings are not in order, or the context does not cover one of them.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The siblings are not in order, or the context does not cover one of them.
+    /// </exception>
     public static DottedSet Of(VersionVector context, params Sibling[] siblings)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -54,7 +59,9 @@ public sealed class DottedSet : IEquatable<DottedSet>
         for (var index = 0; index < siblings.Length; index++)
         {
             if (!context.Covers(siblings[index].Dot) || (index > 0 && siblings[index - 1].Dot >= siblings[index].Dot))
-                throw new InvalidDataException($"sibling {siblings[index].Dot} is out of order or missing in context {context}");
+                throw new InvalidDataException(
+                    $"sibling {siblings[index].Dot} is out of order or missing in context {context}"
+                );
         }
 
         return new(context, siblings);
@@ -64,10 +71,13 @@ public sealed class DottedSet : IEquatable<DottedSet>
     public bool Covers(DottedSet other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return Context.Covers(other.Context) && Array.TrueForAll(_siblings, sibling => other.Has(sibling.Dot) || !other.Context.Covers(sibling.Dot));
+        return Context.Covers(other.Context)
+            && Array.TrueForAll(_siblings, sibling => other.Has(sibling.Dot) || !other.Context.Covers(sibling.Dot));
     }
 
-    /// <summary>Merges two states. A sibling stays if both states have it, or if the other one has never seen it.</summary>
+    /// <summary>
+    /// Merges two states. A sibling stays if both states have it, or if the other one has never seen it.
+    /// </summary>
     public DottedSet Merge(DottedSet other)
     {
         ArgumentNullException.ThrowIfNull(other);
@@ -75,7 +85,8 @@ public sealed class DottedSet : IEquatable<DottedSet>
         var (left, right) = (0, 0);
         while (left < _siblings.Length || right < other._siblings.Length)
         {
-            var order = left == _siblings.Length ? 1
+            var order =
+                left == _siblings.Length ? 1
                 : right == other._siblings.Length ? -1
                 : _siblings[left].Dot.CompareTo(other._siblings[right].Dot);
             if (order == 0)
@@ -102,7 +113,9 @@ public sealed class DottedSet : IEquatable<DottedSet>
         }
     }
 
-    /// <summary>Adds a write. It supersedes everything that its context has seen. All other values stay beside it.</summary>
+    /// <summary>
+    /// Adds a write. It supersedes everything that its context has seen. All other values stay beside it.
+    /// </summary>
     /// <param name="seen">The writes that the writer had read.</param>
     /// <param name="sibling">The new value. Its dot must be above all earlier ones of its actor.</param>
     /// <exception cref="InvalidOperationException">The dot was already used.</exception>
@@ -122,7 +135,8 @@ public sealed class DottedSet : IEquatable<DottedSet>
     public DottedSet Keep(Predicate<Sibling> stays) => new(Context, Array.FindAll(_siblings, stays));
 
     /// <inheritdoc/>
-    public bool Equals(DottedSet? other) => other is not null && Context.Equals(other.Context) && _siblings.AsSpan().SequenceEqual(other._siblings);
+    public bool Equals(DottedSet? other) =>
+        other is not null && Context.Equals(other.Context) && _siblings.AsSpan().SequenceEqual(other._siblings);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as DottedSet);

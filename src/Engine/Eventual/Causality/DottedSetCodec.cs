@@ -5,7 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The state of a key as bytes, in files and on the wire. Equal states have equal bytes. See docs/formats/eventual-records.md.
+/// The state of a key as bytes, in files and on the wire. Equal states have equal bytes. See
+/// docs/formats/eventual-records.md.
 /// <code>
 /// u8      format version, 1
 /// vector  context (VersionVectorCodec)
@@ -36,7 +37,9 @@ public static class DottedSetCodec
                 index++;
             writer.Varint((ulong)index);
             writer.Varint(sibling.Dot.Counter);
-            writer.Byte((byte)((sibling.IsTombstone ? TombstoneFlag : 0) | (sibling.ExpiresAt.IsZero ? 0 : ExpiresFlag)));
+            writer.Byte(
+                (byte)((sibling.IsTombstone ? TombstoneFlag : 0) | (sibling.ExpiresAt.IsZero ? 0 : ExpiresFlag))
+            );
             writer.Timestamp(sibling.Timestamp);
             if (!sibling.ExpiresAt.IsZero)
                 writer.Timestamp(sibling.ExpiresAt);

@@ -3,8 +3,9 @@ using GrainDb.Interfaces.Eventual;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// A set of dots of one key. It stores only the largest counter of each actor, which stands for all of the actor's dots up to it. This loses nothing: a replica
-/// that creates a dot knows all of its earlier ones, and replicas send only whole states. Immutable.
+/// A set of dots of one key. It stores only the largest counter of each actor, which stands for all of the actor's dots
+/// up to it. This loses nothing: a replica that creates a dot knows all of its earlier ones, and replicas send only
+/// whole states. Immutable.
 /// </summary>
 public sealed class VersionVector : IEquatable<VersionVector>
 {
@@ -82,7 +83,8 @@ public sealed class VersionVector : IEquatable<VersionVector>
         var (left, right) = (0, 0);
         while (left < _entries.Length || right < other._entries.Length)
         {
-            var order = left == _entries.Length ? 1
+            var order =
+                left == _entries.Length ? 1
                 : right == other._entries.Length ? -1
                 : _entries[left].Actor.CompareTo(other._entries[right].Actor);
             if (order < 0)
@@ -90,7 +92,9 @@ public sealed class VersionVector : IEquatable<VersionVector>
             else if (order > 0)
                 joined.Add(other._entries[right++]);
             else
-                joined.Add(_entries[left].Counter >= other._entries[right].Counter ? _entries[left] : other._entries[right]);
+                joined.Add(
+                    _entries[left].Counter >= other._entries[right].Counter ? _entries[left] : other._entries[right]
+                );
             if (order == 0)
                 (left, right) = (left + 1, right + 1);
         }

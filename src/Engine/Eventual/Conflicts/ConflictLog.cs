@@ -4,8 +4,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The newest resolved conflicts of one replica, oldest first. Beyond a number of records or bytes, the oldest are removed. Each conflict has the LSN of its
-/// record, so that replaying the log adds none twice. Not thread-safe.
+/// The newest resolved conflicts of one replica, oldest first. Beyond a number of records or bytes, the oldest are
+/// removed. Each conflict has the LSN of its record, so that replaying the log adds none twice. Not thread-safe.
 /// </summary>
 internal sealed class ConflictLog
 {
@@ -16,7 +16,9 @@ internal sealed class ConflictLog
     private readonly LinkedList<(Lsn Lsn, byte[] Encoded)> _kept = [];
     private long _bytes;
 
-    /// <summary>The number of conflicts since the replica was created. After a restart it lacks those that were already removed.</summary>
+    /// <summary>
+    /// The number of conflicts since the replica was created. After a restart it lacks those that were already removed.
+    /// </summary>
     public long Total { get; private set; }
 
     /// <summary>The stored conflicts with the LSNs of their records.</summary>
@@ -42,7 +44,7 @@ internal sealed class ConflictLog
     /// <summary>Removes the conflicts of a key that this write resolved, if they are older than a record.</summary>
     public void Dismiss(Lsn lsn, ReadOnlyMemory<byte> key, Dot winner)
     {
-        for (var node = _kept.First; node is not null;)
+        for (var node = _kept.First; node is not null; )
         {
             var next = node.Next;
             if (node.Value.Lsn < lsn && Matches(node.Value.Encoded, key, winner))
@@ -59,7 +61,12 @@ internal sealed class ConflictLog
     /// <param name="after">The LSN after which the page begins.</param>
     /// <param name="limit">The most conflicts of the page.</param>
     public IReadOnlyList<(Lsn Lsn, ConflictRecord Record)> Page(Lsn after, int limit) =>
-        [.. _kept.Where(kept => kept.Lsn > after).Take(limit).Select(kept => (kept.Lsn, ConflictRecordCodec.Decode(kept.Encoded)))];
+        [
+            .. _kept
+                .Where(kept => kept.Lsn > after)
+                .Take(limit)
+                .Select(kept => (kept.Lsn, ConflictRecordCodec.Decode(kept.Encoded))),
+        ];
 
     private static bool Matches(byte[] encoded, ReadOnlyMemory<byte> key, Dot winner)
     {

@@ -54,7 +54,8 @@ internal static class ConflictRecordCodec
                 reader.Byte() != 0,
                 reader.Sized(),
                 System.Text.Encoding.ASCII.GetString(reader.Sized().Span),
-                reader.Sized());
+                reader.Sized()
+            );
         }
 
         reader.End();

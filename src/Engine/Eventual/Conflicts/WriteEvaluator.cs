@@ -6,8 +6,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Applies a write to the state of its key, on the replica that coordinates it. The result depends only on both. So the write is evaluated once, and replicas
-/// exchange only states.
+/// Applies a write to the state of its key, on the replica that coordinates it. The result depends only on both. So the
+/// write is evaluated once, and replicas exchange only states.
 /// </summary>
 internal static class WriteEvaluator
 {
@@ -19,15 +19,28 @@ internal static class WriteEvaluator
     /// <param name="now">The time of this replica's clock.</param>
     /// <param name="result">The new state, if the write is accepted.</param>
     /// <returns>Null if the write is accepted, otherwise the reason why not.</returns>
-    public static Failure? Evaluate(ConflictPolicy policy, DottedSet current, EventualWrite write, Dot dot, Timestamp now, out EvaluatedWrite result)
+    public static Failure? Evaluate(
+        ConflictPolicy policy,
+        DottedSet current,
+        EventualWrite write,
+        Dot dot,
+        Timestamp now,
+        out EvaluatedWrite result
+    )
     {
         result = default;
         if (!CausalContext.TryDecode(write.Context, write.Key.Span, out var context, out var problem))
             return Refuse(ErrorCode.InvalidRequest, problem);
         if (context.Seen[dot.Actor] >= dot.Counter)
-            return Refuse(ErrorCode.InvalidRequest, "the context names writes that never happened; send it exactly as a read returned it");
+            return Refuse(
+                ErrorCode.InvalidRequest,
+                "the context names writes that never happened; send it exactly as a read returned it"
+            );
         if (context.Newest > now.Add(EventualLimits.MaxContextAhead))
-            return Refuse(ErrorCode.InvalidRequest, "the context is too far in the future; send it exactly as a read returned it");
+            return Refuse(
+                ErrorCode.InvalidRequest,
+                "the context is too far in the future; send it exactly as a read returned it"
+            );
         var newest = Timestamp.Later(current.NewestTimestamp, context.Newest);
         if (newest == Timestamp.Max)
             return Refuse(ErrorCode.Internal, "the key already has the largest possible timestamp");
@@ -52,30 +65,58 @@ internal static class WriteEvaluator
                 _ => false,
             };
             return !fits ? Refuse(ErrorCode.UnsupportedForFamily, "keys of this keyspace do not support this operation")
-                : write.Operation!.Action != CrdtAction.Increment && write.Operation.Fields.Count == 0 ? Refuse(ErrorCode.InvalidRequest, "the operation needs at least one name")
+                : write.Operation!.Action != CrdtAction.Increment && write.Operation.Fields.Count == 0
+                    ? Refuse(ErrorCode.InvalidRequest, "the operation needs at least one name")
                 : null;
         }
 
         return write.Kind == EventualWriteKind.Put && CrdtReading.IsCrdt(policy)
-            ? Refuse(ErrorCode.UnsupportedForFamily, "keys of this keyspace have a data type; use its operations instead of a value")
+            ? Refuse(
+                ErrorCode.UnsupportedForFamily,
+                "keys of this keyspace have a data type; use its operations instead of a value"
+            )
             : null;
     }
 
-    private static Failure? EvaluateValue(ConflictPolicy policy, DottedSet current, EventualWrite write, CausalContext context, Stamp at, Timestamp now, out EvaluatedWrite result)
+    private static Failure? EvaluateValue(
+        ConflictPolicy policy,
+        DottedSet current,
+        EventualWrite write,
+        CausalContext context,
+        Stamp at,
+        Timestamp now,
+        out EvaluatedWrite result
+    )
     {
         var delete = write.Kind == EventualWriteKind.Delete;
-        var seen = policy == ConflictPolicy.LastWriterWins || (delete && write.Context.IsEmpty) ? context.Seen.Join(current.Context) : context.Seen;
+        var seen =
+            policy == ConflictPolicy.LastWriterWins || (delete && write.Context.IsEmpty)
+                ? context.Seen.Join(current.Context)
+                : context.Seen;
         var expires = write.TimeToLive is { } lifetime && !delete ? at.Timestamp.Add(lifetime) : Timestamp.Zero;
         var sibling = new Sibling(at.Dot, at.Timestamp, delete, expires, delete ? default : StoredBytes(write));
         var set = current.Write(seen, sibling);
         List<Sibling> superseded = [.. current.Siblings.Where(present => !set.Siblings.Contains(present))];
         if (set.Siblings.Count > EventualLimits.MaxSiblings || set.StoredBytes > EventualLimits.MaxSiblingBytes)
             set = set.Keep(present => !present.IsExpiredAt(now)); // expired values must not count towards the limits
-        result = new(set, sibling, superseded.Count > 1 ? [ConflictRules.Record(write.Key, ConflictResolution.Writer, at.Dot, superseded, at.Timestamp)] : []);
+        result = new(
+            set,
+            sibling,
+            superseded.Count > 1
+                ? [ConflictRules.Record(write.Key, ConflictResolution.Writer, at.Dot, superseded, at.Timestamp)]
+                : []
+        );
         return CheckSize(write, sibling, set);
     }
 
-    private static Failure? EvaluateType(ConflictPolicy policy, DottedSet current, EventualWrite write, CausalContext context, Stamp at, out EvaluatedWrite result)
+    private static Failure? EvaluateType(
+        ConflictPolicy policy,
+        DottedSet current,
+        EventualWrite write,
+        CausalContext context,
+        Stamp at,
+        out EvaluatedWrite result
+    )
     {
         result = default;
         var deletes = write.Kind == EventualWriteKind.Delete;
@@ -106,7 +147,9 @@ internal static class WriteEvaluator
     private static byte[] Count(DottedSet current, EventualWrite write, Stamp at)
     {
         var counter = CrdtReading.Counter(current);
-        return (write.Kind == EventualWriteKind.Delete ? counter.Reset() : counter.Increment(at.Dot, write.Operation!.By)).Encode();
+        return (
+            write.Kind == EventualWriteKind.Delete ? counter.Reset() : counter.Increment(at.Dot, write.Operation!.By)
+        ).Encode();
     }
 
     private static DotMapState Change(DottedSet current, EventualWrite write, CausalContext context, Stamp at)
@@ -125,15 +168,32 @@ internal static class WriteEvaluator
     private static Failure? CheckSize(EventualWrite write, Sibling sibling, DottedSet set)
     {
         if (set.Context.Count > EventualLimits.MaxActors)
-            return Refuse(ErrorCode.TooManySiblings, $"more than {EventualLimits.MaxActors} replicas have written this key, which is the limit");
+            return Refuse(
+                ErrorCode.TooManySiblings,
+                $"more than {EventualLimits.MaxActors} replicas have written this key, which is the limit"
+            );
         if (write.Kind == EventualWriteKind.Delete)
             return null; // a deletion must always be possible
-        if ((write.Kind == EventualWriteKind.Put ? write.Value.Length : sibling.Stored.Length) > EventualLimits.MaxValueBytes)
-            return Refuse(ErrorCode.ValueTooLarge, $"the value or data type would have more than {EventualLimits.MaxValueBytes} bytes");
+        if (
+            (write.Kind == EventualWriteKind.Put ? write.Value.Length : sibling.Stored.Length)
+            > EventualLimits.MaxValueBytes
+        )
+            return Refuse(
+                ErrorCode.ValueTooLarge,
+                $"the value or data type would have more than {EventualLimits.MaxValueBytes} bytes"
+            );
         if (set.Siblings.Count > EventualLimits.MaxSiblings)
-            return Refuse(ErrorCode.TooManySiblings, $"the key has {EventualLimits.MaxSiblings} concurrent values; read it, and write with the context of that read");
+            return Refuse(
+                ErrorCode.TooManySiblings,
+                $"the key has {EventualLimits.MaxSiblings} concurrent values; "
+                    + "read it, and write with the context of that read"
+            );
         return set.StoredBytes > EventualLimits.MaxSiblingBytes && set.Siblings.Count > 1
-            ? Refuse(ErrorCode.TooManySiblings, $"the key's concurrent values would have more than {EventualLimits.MaxSiblingBytes} bytes; read it, and write with the context of that read")
+            ? Refuse(
+                ErrorCode.TooManySiblings,
+                $"the key's concurrent values would have more than {EventualLimits.MaxSiblingBytes} bytes; "
+                    + "read it, and write with the context of that read"
+            )
             : null;
     }
 

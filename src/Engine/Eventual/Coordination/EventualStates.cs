@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Shows what a reader sees of a key's state. A data type exists while any of its siblings does. If an increment and a deletion are concurrent, the increment
-/// stays.
+/// Shows what a reader sees of a key's state. A data type exists while any of its siblings does. If an increment and a
+/// deletion are concurrent, the increment stays.
 /// </summary>
 public sealed class EventualStates : IEventualStates
 {
@@ -22,14 +22,18 @@ public sealed class EventualStates : IEventualStates
             return content;
         return policy switch
         {
-            ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins => content with { Values = [.. set.Siblings.Where(sibling => sibling.IsVisibleAt(now)).Select(ValueOf)] },
+            ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins => content with
+            {
+                Values = [.. set.Siblings.Where(sibling => sibling.IsVisibleAt(now)).Select(ValueOf)],
+            },
             ConflictPolicy.Counter => content with { Sum = CrdtReading.Counter(set).Value },
             _ => content with { Fields = FieldsOf(CrdtReading.Map(set)) },
         };
     }
 
     /// <inheritdoc/>
-    public string? ProblemOf(ReadOnlyMemory<byte> context, ReadOnlyMemory<byte> key) => CausalContext.TryDecode(context, key.Span, out _, out var problem) ? null : problem;
+    public string? ProblemOf(ReadOnlyMemory<byte> context, ReadOnlyMemory<byte> key) =>
+        CausalContext.TryDecode(context, key.Span, out _, out var problem) ? null : problem;
 
     private static EventualValue ValueOf(Sibling sibling)
     {
@@ -37,5 +41,6 @@ public sealed class EventualStates : IEventualStates
         return new(sibling.Dot, sibling.Timestamp, contentType, value) { ExpiresAt = sibling.ExpiresAt };
     }
 
-    private static CrdtField[] FieldsOf(DotMapState map) => [.. map.Names.Select(name => new CrdtField(name, map.WinnerOf(name)!.Value.Value))];
+    private static CrdtField[] FieldsOf(DotMapState map) =>
+        [.. map.Names.Select(name => new CrdtField(name, map.WinnerOf(name)!.Value.Value))];
 }

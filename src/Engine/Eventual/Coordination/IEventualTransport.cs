@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Connects a replica of an eventual partition with the others, and with nodes that store hints. Null means that no answer came in time; the request may have
-/// been processed, or may still be. Requests may be lost, repeated or arrive out of order. Implementations do not throw.
+/// Connects a replica of an eventual partition with the others, and with nodes that store hints. Null means that no
+/// answer came in time; the request may have been processed, or may still be. Requests may be lost, repeated or arrive
+/// out of order. Implementations do not throw.
 /// </summary>
 public interface IEventualTransport
 {
@@ -43,10 +44,11 @@ public interface IEventualTransport
     /// <summary>Gives a hint to a node, which may be this one.</summary>
     Task<HintAnswer?> StoreHintAsync(string node, Hint hint);
 
-    /// <summary>Notes that a replica of another region has missed a state and gets no hint. A comparison should follow as soon as its node can be reached.</summary>
-    void NoteMissed(RangeId partition, ReplicaDescriptor replica)
-    {
-    }
+    /// <summary>
+    /// Notes that a replica of another region has missed a state and gets no hint. A comparison should follow as soon
+    /// as its node can be reached.
+    /// </summary>
+    void NoteMissed(RangeId partition, ReplicaDescriptor replica) { }
 
     /// <summary>Deletes hints of a partition on a node, which may be this one.</summary>
     Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request);

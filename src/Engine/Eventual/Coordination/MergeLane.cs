@@ -3,22 +3,32 @@ using GrainDb.Interfaces.Eventual;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Sends states from one node to one replica on another node. Only a few messages are on their way at a time. Requests that arrive meanwhile wait, and are sent
-/// together in the next message, as writes of a log share a sync. So the writes of many clients cost few messages.
+/// Sends states from one node to one replica on another node. Only a few messages are on their way at a time. Requests
+/// that arrive meanwhile wait, and are sent together in the next message, as writes of a log share a sync. So the
+/// writes of many clients cost few messages.
 /// <para>
-/// The number of waiting bytes is limited. A request beyond the limit gets no answer, as if its message had been lost, and a hint or a comparison delivers the
-/// state later. If a message gets no answer, the requests that wait behind it get none either, because they would only wait as long again.
+/// The number of waiting bytes is limited. A request beyond the limit gets no answer, as if its message had been lost,
+/// and a hint or a comparison delivers the state later. If a message gets no answer, the requests that wait behind it
+/// get none either, because they would only wait as long again.
 /// </para>
 /// <para>
-/// Requests in one message have the same replica, configuration and epoch, and share the answer. If the replica refuses the message for lack of space or
-/// because of one state, each request is sent again alone, so that one does not fail because of others. States may arrive out of order, which merging allows.
+/// Requests in one message have the same replica, configuration and epoch, and share the answer. If the replica refuses
+/// the message for lack of space or because of one state, each request is sent again alone, so that one does not fail
+/// because of others. States may arrive out of order, which merging allows.
 /// </para>
 /// </summary>
 /// <param name="send">Sends a message. It does not throw, and returns null if no answer came in time.</param>
-/// <param name="schedule">Runs an action soon on another thread. Requests that arrive before it runs are sent together.</param>
+/// <param name="schedule">
+/// Runs an action soon on another thread. Requests that arrive before it runs are sent together.
+/// </param>
 /// <param name="room">Limits the bytes that wait for the node, for all of its replicas.</param>
 /// <param name="maxBatchBytes">The most bytes of states in one message. A single larger request is sent alone.</param>
-public sealed class MergeLane(Func<MergeRequest, Task<MergeAnswer?>> send, Action<Action> schedule, MergeRoom room, int maxBatchBytes)
+public sealed class MergeLane(
+    Func<MergeRequest, Task<MergeAnswer?>> send,
+    Action<Action> schedule,
+    MergeRoom room,
+    int maxBatchBytes
+)
 {
     /// <summary>With two messages, the next one arrives while the replica still writes the first to disk.</summary>
     private const int MaxUnderWay = 2;
@@ -75,7 +85,13 @@ public sealed class MergeLane(Func<MergeRequest, Task<MergeAnswer?>> send, Actio
         {
             List<Waiting> batch = [];
             var bytes = 0L;
-            while (_waiting.TryPeek(out var waiting) && (batch.Count == 0 || (bytes + waiting.Bytes <= maxBatchBytes && waiting.CanShareMessageWith(batch[0]))))
+            while (
+                _waiting.TryPeek(out var waiting)
+                && (
+                    batch.Count == 0
+                    || (bytes + waiting.Bytes <= maxBatchBytes && waiting.CanShareMessageWith(batch[0]))
+                )
+            )
             {
                 batch.Add(_waiting.Dequeue());
                 bytes += waiting.Bytes;
@@ -97,9 +113,14 @@ public sealed class MergeLane(Func<MergeRequest, Task<MergeAnswer?>> send, Actio
         }
     }
 
-    private static MergeRequest Combine(List<Waiting> batch) => batch is [var only]
-        ? only.Request
-        : batch[0].Request with { Items = [.. batch.SelectMany(waiting => waiting.Request.Items)], Requests = [.. batch.SelectMany(waiting => waiting.Request.Requests)] };
+    private static MergeRequest Combine(List<Waiting> batch) =>
+        batch is [var only]
+            ? only.Request
+            : batch[0].Request with
+            {
+                Items = [.. batch.SelectMany(waiting => waiting.Request.Items)],
+                Requests = [.. batch.SelectMany(waiting => waiting.Request.Requests)],
+            };
 
     private void Complete(Waiting waiting, MergeAnswer? answer)
     {
@@ -118,13 +139,18 @@ public sealed class MergeLane(Func<MergeRequest, Task<MergeAnswer?>> send, Actio
         public Task<MergeAnswer?> Task => _answered.Task;
 
         public bool CanShareMessageWith(Waiting other) =>
-            request.Replica == other.Request.Replica && request.Configuration == other.Request.Configuration && request.Epoch == other.Request.Epoch;
+            request.Replica == other.Request.Replica
+            && request.Configuration == other.Request.Configuration
+            && request.Epoch == other.Request.Epoch;
 
         public void Complete(MergeAnswer? answer) => _answered.TrySetResult(answer);
     }
 }
 
-/// <summary>Limits the bytes of states that wait for one node or are on their way to it. A single request is always accepted if no other one waits.</summary>
+/// <summary>
+/// Limits the bytes of states that wait for one node or are on their way to it. A single request is always accepted if
+/// no other one waits.
+/// </summary>
 /// <param name="bytes">The limit.</param>
 public sealed class MergeRoom(long bytes)
 {

@@ -6,13 +6,15 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Coordinates one read of an eventual key, on a replica of its partition. The steps: (1) Ask all replicas, at level local those of this region. (2) Once enough have
-/// answered for the level, merge their states. (3) Above level one, send the merged state to the replicas that lack it, and wait until enough have it, so that no later
-/// read of the same level sees less. (4) Answer the caller. Then repair the remaining replicas that are behind or answered late.
+/// Coordinates one read of an eventual key, on a replica of its partition. The steps: (1) Ask all replicas, at level
+/// local those of this region. (2) Once enough have answered for the level, merge their states. (3) Above level one,
+/// send the merged state to the replicas that lack it, and wait until enough have it, so that no later read of the same
+/// level sees less. (4) Answer the caller. Then repair the remaining replicas that are behind or answered late.
 /// <para>
-/// Replicas that need a repair are merged and repaired, but do not count for the level. The repairs carry the lowest epoch of the merged states, so they cannot
-/// bring back a key whose tombstone was collected meanwhile. If a replica refuses them for that reason, the read begins again. It also begins again, after a
-/// pause, if the level lacks a replica whose node is up but did not answer.
+/// Replicas that need a repair are merged and repaired, but do not count for the level. The repairs carry the lowest
+/// epoch of the merged states, so they cannot bring back a key whose tombstone was collected meanwhile. If a replica
+/// refuses them for that reason, the read begins again. It also begins again, after a pause, if the level lacks a
+/// replica whose node is up but did not answer.
 /// </para>
 /// </summary>
 public sealed class ReadCoordination
@@ -47,7 +49,8 @@ public sealed class ReadCoordination
         HybridLogicalClock clock,
         TimeProvider time,
         PartitionConfiguration configuration,
-        EventualLevel level)
+        EventualLevel level
+    )
     {
         _replica = replica;
         _node = node;
@@ -71,11 +74,13 @@ public sealed class ReadCoordination
     public async Task<EventualReadResult> RunAsync(ReadOnlyMemory<byte> key, TimeSpan patience)
     {
         if (!_configuration.Contains(_replica.Id))
-            return EventualReadResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition"));
+            return EventualReadResult.Failed(
+                Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition")
+            );
         using var enough = new CancellationTokenSource();
         var deadline = Task.Delay(patience, _time, enough.Token);
         EventualReadResult? result = null;
-        for (var refreshes = 0; refreshes < _options.MaxRefreshes && !deadline.IsCompleted;)
+        for (var refreshes = 0; refreshes < _options.MaxRefreshes && !deadline.IsCompleted; )
         {
             var round = new Round(this, key);
             Ended = round.RunAsync();
@@ -90,7 +95,10 @@ public sealed class ReadCoordination
         }
 
         enough.Cancel(); // synchronously, unlike CancelAsync
-        return result ?? EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the read met a collection of tombstones; try again"));
+        return result
+            ?? EventualReadResult.Failed(
+                Failure.NotApplied(ErrorCode.Unavailable, "the read met a collection of tombstones; try again")
+            );
     }
 
     /// <summary>One attempt of the read.</summary>
@@ -111,7 +119,10 @@ public sealed class ReadCoordination
 
         public Task Decided => _decided.Task;
 
-        /// <summary>Whether a later attempt may succeed: enough replicas are on live nodes and need neither a repair nor another configuration.</summary>
+        /// <summary>
+        /// Whether a later attempt may succeed: enough replicas are on live nodes and need neither a repair nor another
+        /// configuration.
+        /// </summary>
         public bool MaySucceedLater
         {
             get
@@ -121,14 +132,18 @@ public sealed class ReadCoordination
             }
         }
 
-        private bool WaitsForRepairs => read._level.Kind != EventualLevelKind.One && read._level != EventualLevel.Of(1) && !EventualFaults.NoReadRepair;
+        private bool WaitsForRepairs =>
+            read._level.Kind != EventualLevelKind.One
+            && read._level != EventualLevel.Of(1)
+            && !EventualFaults.NoReadRepair;
 
         public async Task RunAsync()
         {
             await Task.WhenAll(read._configuration.All.Select(AskAsync).ToList());
             Decide();
 
-            // All calls have ended, and the caller has the answer. Merge the late answers too, because they may contain something new.
+            // All calls have ended, and the caller has the answer. Merge the late answers too, because they may contain
+            // something new.
             List<Reply> behind;
             lock (_gate)
             {
@@ -160,9 +175,14 @@ public sealed class ReadCoordination
             var met = _merged is not null && (!WaitsForRepairs || IsHeld());
             return new()
             {
-                Failure = met ? null : Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    _merged is null ? "too few replicas answered for this level" : "too few replicas confirmed the read state in time"),
+                Failure = met
+                    ? null
+                    : Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        _merged is null
+                            ? "too few replicas answered for this level"
+                            : "too few replicas confirmed the read state in time"
+                    ),
                 State = met && !merged.IsEmpty ? DottedSetCodec.Encode(merged) : default,
                 Context = met ? CausalContext.Of(merged, key.Span).Encode() : default,
                 Coordinator = read._node,
@@ -175,14 +195,26 @@ public sealed class ReadCoordination
 
         private EventualVote VoteOf(ReplicaDescriptor replica, DottedSet merged, bool met) =>
             _repliesById.TryGetValue(replica.Id, out var reply)
-                ? new(replica.Node, reply.NeedsRepair ? EventualReply.NeedsRepair : EventualReply.Ok, reply.First.Context.ToString(), !reply.First.Covers(merged))
-                : new(replica.Node, _failed.GetValueOrDefault(replica.Id, met ? EventualReply.Pending : EventualReply.Timeout), "", IsStale: false);
+                ? new(
+                    replica.Node,
+                    reply.NeedsRepair ? EventualReply.NeedsRepair : EventualReply.Ok,
+                    reply.First.Context.ToString(),
+                    !reply.First.Covers(merged)
+                )
+                : new(
+                    replica.Node,
+                    _failed.GetValueOrDefault(replica.Id, met ? EventualReply.Pending : EventualReply.Timeout),
+                    "",
+                    IsStale: false
+                );
 
         private async Task AskAsync(ReplicaDescriptor replica)
         {
             var request = new StateRequest(replica.Id, read._configuration.Version, key);
-            var answer = replica.Id == read._replica.Id ? read._replica.Read(request)
-                : read._transport.IsReachable(replica.Node) ? await read._transport.ReadAsync(read._replica.Partition, replica, request)
+            var answer =
+                replica.Id == read._replica.Id ? read._replica.Read(request)
+                : read._transport.IsReachable(replica.Node)
+                    ? await read._transport.ReadAsync(read._replica.Partition, replica, request)
                 : null;
             await Task.WhenAll(Record(replica, answer).Select(RepairAsync).ToList());
             DecideIfPossible();
@@ -197,13 +229,19 @@ public sealed class ReadCoordination
                 if (answer is not { Outcome: EventualOutcome.Done })
                 {
                     _failed[replica.Id] = answer is null ? EventualReply.Timeout : EventualReply.Error;
-                    _isOldConfiguration |= answer is { Outcome: EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica };
+                    _isOldConfiguration |=
+                        answer is { Outcome: EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica };
                     if (answer is { Outcome: EventualOutcome.OldConfiguration })
                         read._isOutdated = true;
                     return [];
                 }
 
-                var reply = new Reply(replica, answer.State.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(answer.State), answer.Epoch, answer.NeedsRepair);
+                var reply = new Reply(
+                    replica,
+                    answer.State.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(answer.State),
+                    answer.Epoch,
+                    answer.NeedsRepair
+                );
                 _repliesById.Add(replica.Id, reply);
                 IEnumerable<Reply> candidates = [reply];
                 if (_merged is null)
@@ -221,8 +259,8 @@ public sealed class ReadCoordination
         }
 
         /// <summary>
-        /// Merges without the conflict policy. The repaired replicas apply it and record the conflicts that it resolves. If the losers were removed here, the
-        /// conflicts would not be recorded.
+        /// Merges without the conflict policy. The repaired replicas apply it and record the conflicts that it
+        /// resolves. If the losers were removed here, the conflicts would not be recorded.
         /// </summary>
         private void Merge()
         {
@@ -237,17 +275,24 @@ public sealed class ReadCoordination
             lock (_gate)
             {
                 merged = _merged!;
-                request = new(reply.Replica.Id, read._configuration.Version, _mergedEpoch, [new(key, DottedSetCodec.Encode(merged))]);
+                request = new(
+                    reply.Replica.Id,
+                    read._configuration.Version,
+                    _mergedEpoch,
+                    [new(key, DottedSetCodec.Encode(merged))]
+                );
             }
 
-            var answer = reply.Replica.Id == read._replica.Id
-                ? await read._replica.MergeAsync(request)
-                : await read._transport.MergeAsync(read._replica.Partition, reply.Replica, request);
+            var answer =
+                reply.Replica.Id == read._replica.Id
+                    ? await read._replica.MergeAsync(request)
+                    : await read._transport.MergeAsync(read._replica.Partition, reply.Replica, request);
             lock (_gate)
             {
                 if (answer is { Outcome: EventualOutcome.Done })
                     reply.State = reply.State.Merge(merged);
-                _mustRestart |= answer is { Outcome: EventualOutcome.OldEpoch } && _answer is null && !reply.NeedsRepair;
+                _mustRestart |=
+                    answer is { Outcome: EventualOutcome.OldEpoch } && _answer is null && !reply.NeedsRepair;
             }
 
             DecideIfPossible();
@@ -264,16 +309,22 @@ public sealed class ReadCoordination
 
         private bool IsHeld() => Levels.IsReadMet(read._configuration, read._level, Holds);
 
-        private bool Counts(Guid id) => _repliesById.TryGetValue(id, out var reply) && (!reply.NeedsRepair || EventualFaults.CountUnrepaired);
+        private bool Counts(Guid id) =>
+            _repliesById.TryGetValue(id, out var reply) && (!reply.NeedsRepair || EventualFaults.CountUnrepaired);
 
         private bool MayCountLater(Guid id) =>
-            _repliesById.ContainsKey(id) ? Counts(id) : read._transport.IsReachable(read._configuration.All.First(replica => replica.Id == id).Node);
+            _repliesById.ContainsKey(id)
+                ? Counts(id)
+                : read._transport.IsReachable(read._configuration.All.First(replica => replica.Id == id).Node);
 
         private bool Holds(Guid id) => Counts(id) && IsCurrent(_repliesById[id]);
 
-        /// <summary>A replica that has collected a tombstone looks the same as one that still has it, and must not get it again.</summary>
+        /// <summary>
+        /// A replica that has collected a tombstone looks the same as one that still has it, and must not get it again.
+        /// </summary>
         private bool IsCurrent(Reply reply) =>
-            reply.State.Covers(_merged!) || (reply.State.IsEmpty && _merged!.Siblings.All(sibling => sibling.IsTombstone));
+            reply.State.Covers(_merged!)
+            || (reply.State.IsEmpty && _merged!.Siblings.All(sibling => sibling.IsTombstone));
     }
 
     /// <summary>The answer of one replica, and its state after repairs.</summary>

@@ -6,16 +6,20 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Coordinates one write of an eventual key, on a replica of its partition. The steps: (1) This replica evaluates the write, creates its dot and makes the new
-/// state durable. (2) It sends the state to all others at once. (3) For each replica that does not take it, another node gets a hint, and the replica gets the
-/// state again while its node is up. (4) The caller gets an answer once the level is met, cannot be met any more, or the time is up. Steps 2 and 3 continue. If
-/// a removal from a data type has seen more than this replica, the missing state is first fetched from the others.
+/// Coordinates one write of an eventual key, on a replica of its partition. The steps: (1) This replica evaluates the
+/// write, creates its dot and makes the new state durable. (2) It sends the state to all others at once. (3) For each
+/// replica that does not take it, another node gets a hint, and the replica gets the state again while its node is up.
+/// (4) The caller gets an answer once the level is met, cannot be met any more, or the time is up. Steps 2 and 3
+/// continue. If a removal from a data type has seen more than this replica, the missing state is first fetched from the
+/// others.
 /// <para>
-/// A write that fails before step 1 certainly did not happen, and another replica may coordinate it. After step 1 the write exists. With too few
-/// acknowledgements its outcome is unknown, and giving it to another replica would write it twice. After a crash the state is here, and perhaps elsewhere, and
-/// comparisons of replicas spread it.
+/// A write that fails before step 1 certainly did not happen, and another replica may coordinate it. After step 1 the
+/// write exists. With too few acknowledgements its outcome is unknown, and giving it to another replica would write it
+/// twice. After a crash the state is here, and perhaps elsewhere, and comparisons of replicas spread it.
 /// </para>
-/// <para>At level local the state goes to all regions too, but the answer depends only on the replicas of this one.</para>
+/// <para>
+/// At level local the state goes to all regions too, but the answer depends only on the replicas of this one.
+/// </para>
 /// </summary>
 public sealed class WriteCoordination
 {
@@ -60,7 +64,8 @@ public sealed class WriteCoordination
         TimeProvider time,
         PartitionConfiguration configuration,
         EventualLevel level,
-        bool sloppy)
+        bool sloppy
+    )
     {
         _replica = replica;
         _node = node;
@@ -79,20 +84,36 @@ public sealed class WriteCoordination
     /// <summary>The result of the write on this replica; null if it was not evaluated here.</summary>
     public LocalWrite? Local { get; private set; }
 
-    /// <summary>Whether another replica refused because it knows a newer configuration or does not exist in this one.</summary>
+    /// <summary>
+    /// Whether another replica refused because it knows a newer configuration or does not exist in this one.
+    /// </summary>
     public bool IsOutdated => Volatile.Read(ref _isOutdated);
 
     /// <summary>Carries out a write.</summary>
     /// <param name="write">The write.</param>
-    /// <param name="idempotency">Makes a repeated request take effect once, as long as this replica or its replacement coordinates all attempts; null for none.</param>
+    /// <param name="idempotency">
+    /// Makes a repeated request take effect once, as long as this replica or its replacement coordinates all attempts;
+    /// null for none.
+    /// </param>
     /// <param name="patience">How long to wait for the level, including what must be asked first.</param>
-    public async Task<EventualWriteResult> RunAsync(EventualWrite write, IdempotencyStamp? idempotency, TimeSpan patience)
+    public async Task<EventualWriteResult> RunAsync(
+        EventualWrite write,
+        IdempotencyStamp? idempotency,
+        TimeSpan patience
+    )
     {
         ArgumentNullException.ThrowIfNull(write);
         if (!_configuration.Contains(_replica.Id))
-            return EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition"));
+            return EventualWriteResult.Failed(
+                Failure.NotApplied(ErrorCode.RangeMoved, "this replica no longer belongs to the partition")
+            );
         if (!_sloppy && !Levels.IsMet(_counted, _level, id => id == _replica.Id || IsReachable(id)))
-            return EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "too few replicas are available for this level; nothing was written"));
+            return EventualWriteResult.Failed(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    "too few replicas are available for this level; nothing was written"
+                )
+            );
         var started = _time.GetTimestamp();
         if (await PrepareAsync(write, idempotency, started, patience) is { } unheard)
             return EventualWriteResult.Failed(unheard) with { Coordinator = _node, Partition = _replica.Partition };
@@ -103,7 +124,8 @@ public sealed class WriteCoordination
     }
 
     /// <summary>
-    /// Sends the result of a write to the other replicas. After a refusal this is repeated with a newer configuration; the write is not evaluated again.
+    /// Sends the result of a write to the other replicas. After a refusal this is repeated with a newer configuration;
+    /// the write is not evaluated again.
     /// </summary>
     /// <param name="write">The write.</param>
     /// <param name="local">Its result on this replica.</param>
@@ -118,15 +140,28 @@ public sealed class WriteCoordination
         return Result(local);
     }
 
-    /// <summary>Asks the other replicas for what this one may lack. If they are silent, half of the time remains for the level or for another coordinator.</summary>
+    /// <summary>
+    /// Asks the other replicas for what this one may lack. If they are silent, half of the time remains for the level
+    /// or for another coordinator.
+    /// </summary>
     /// <returns>Null if the write can be carried out here, otherwise the reason why not.</returns>
-    private async Task<Failure?> PrepareAsync(EventualWrite write, IdempotencyStamp? idempotency, long started, TimeSpan patience)
+    private async Task<Failure?> PrepareAsync(
+        EventualWrite write,
+        IdempotencyStamp? idempotency,
+        long started,
+        TimeSpan patience
+    )
     {
-        var mayBeDone = idempotency is not null && _replica.MayLackRequest(idempotency.Key) && (idempotency.OtherKey is not { } other || _replica.MayLackRequest(other));
+        var mayBeDone =
+            idempotency is not null
+            && _replica.MayLackRequest(idempotency.Key)
+            && (idempotency.OtherKey is not { } other || _replica.MayLackRequest(other));
         if (!mayBeDone && !_replica.LacksWhatGoes(write))
             return null;
         var inquiry = new WriteInquiry(_replica, _transport, _time, _configuration);
-        var failure = mayBeDone ? await inquiry.AskForRequestAsync(idempotency!, _counted, Left(started, patience) / 2) : null;
+        var failure = mayBeDone
+            ? await inquiry.AskForRequestAsync(idempotency!, _counted, Left(started, patience) / 2)
+            : null;
         if (failure is null && _replica.LacksWhatGoes(write) && !IsKnown(idempotency))
             failure = await inquiry.CatchUpAsync(write, Left(started, patience) / 2);
         Ended = inquiry.Ended;
@@ -135,7 +170,16 @@ public sealed class WriteCoordination
 
     /// <summary>Whether the request has already taken effect, so that it is not evaluated again.</summary>
     private bool IsKnown(IdempotencyStamp? idempotency) =>
-        idempotency is not null && _replica.FindRequest(new RequestQuery(_replica.Id, _configuration.Version, idempotency.Key) { OtherKey = idempotency.OtherKey }).Result is not null;
+        idempotency is not null
+        && _replica
+            .FindRequest(
+                new RequestQuery(_replica.Id, _configuration.Version, idempotency.Key)
+                {
+                    OtherKey = idempotency.OtherKey,
+                }
+            )
+            .Result
+            is not null;
 
     private TimeSpan Left(long started, TimeSpan patience)
     {
@@ -143,7 +187,8 @@ public sealed class WriteCoordination
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
-    private bool IsReachable(Guid id) => _transport.IsReachable(_configuration.All.First(replica => replica.Id == id).Node);
+    private bool IsReachable(Guid id) =>
+        _transport.IsReachable(_configuration.All.First(replica => replica.Id == id).Node);
 
     private void Begin(EventualWrite write, LocalWrite local)
     {
@@ -152,7 +197,8 @@ public sealed class WriteCoordination
         {
             _replies[_replica.Id] = EventualReply.Ok;
             if (local.State.IsEmpty)
-                others.ForEach(replica => _replies[replica.Id] = EventualReply.Ok); // every replica had this tombstone, and it was collected
+                // Every replica had this tombstone, and it was collected.
+                others.ForEach(replica => _replies[replica.Id] = EventualReply.Ok);
             _open = local.State.IsEmpty ? 0 : others.Count(replica => _counted.Contains(replica.Id));
         }
 
@@ -169,15 +215,18 @@ public sealed class WriteCoordination
         Note(to, reply);
         var counts = _counted.Contains(to.Id);
         if (reply != EventualReply.Ok)
-            await Task.WhenAll(HintAsync(to, state, local.Epoch), counts ? RepeatAsync(to, state, local) : Task.CompletedTask);
+            await Task.WhenAll(
+                HintAsync(to, state, local.Epoch),
+                counts ? RepeatAsync(to, state, local) : Task.CompletedTask
+            );
         lock (_gate)
             _open -= counts ? 1 : 0;
         Decide();
     }
 
     /// <summary>
-    /// Repeats the state while the caller waits and the replica's node is up, because the level may lack only this replica. If there is a newer configuration,
-    /// it repeats nothing with this one.
+    /// Repeats the state while the caller waits and the replica's node is up, because the level may lack only this
+    /// replica. If there is a newer configuration, it repeats nothing with this one.
     /// </summary>
     private async Task RepeatAsync(ReplicaDescriptor to, KeyState state, LocalWrite local)
     {
@@ -191,18 +240,33 @@ public sealed class WriteCoordination
         }
     }
 
-    private async Task<EventualReply> SendAsync(ReplicaDescriptor to, KeyState state, long epoch, RequestResult? request)
+    private async Task<EventualReply> SendAsync(
+        ReplicaDescriptor to,
+        KeyState state,
+        long epoch,
+        RequestResult? request
+    )
     {
         for (var refresh = 0; refresh < _options.MaxRefreshes; refresh++)
         {
             var answer = _transport.IsReachable(to.Node)
-                ? await _transport.MergeAsync(_replica.Partition, to, new MergeRequest(to.Id, _configuration.Version, epoch, [state]) { Requests = request is null ? [] : [request] })
+                ? await _transport.MergeAsync(
+                    _replica.Partition,
+                    to,
+                    new MergeRequest(to.Id, _configuration.Version, epoch, [state])
+                    {
+                        Requests = request is null ? [] : [request],
+                    }
+                )
                 : null;
             if (answer is null)
                 return EventualReply.Timeout;
             if (answer.Outcome == EventualOutcome.Done)
                 return EventualReply.Ok;
-            if (answer.Outcome is EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica && _counted.Contains(to.Id))
+            if (
+                answer.Outcome is EventualOutcome.OldConfiguration or EventualOutcome.UnknownReplica
+                && _counted.Contains(to.Id)
+            )
                 Volatile.Write(ref _isOutdated, true);
             if (answer.Outcome != EventualOutcome.OldEpoch)
                 return EventualReply.Error;
@@ -218,11 +282,13 @@ public sealed class WriteCoordination
     }
 
     /// <summary>
-    /// Asks another node to store a hint. Each fallback node stands for one replica of its own region, and may count for the level. This node stores the last hint
-    /// itself; that one never counts, because this node already has the state.
+    /// Asks another node to store a hint. Each fallback node stands for one replica of its own region, and may count
+    /// for the level. This node stores the last hint itself; that one never counts, because this node already has the
+    /// state.
     /// <para>
-    /// A replica of another region gets a hint only if that may count for the level; otherwise a comparison brings it the state. In a long cut its hints would
-    /// use up the quota. Their loss would then keep all replicas of its region from counting for reads.
+    /// A replica of another region gets a hint only if that may count for the level; otherwise a comparison brings it
+    /// the state. In a long cut its hints would use up the quota. Their loss would then keep all replicas of its region
+    /// from counting for reads.
     /// </para>
     /// </summary>
     private async Task HintAsync(ReplicaDescriptor target, KeyState state, long epoch)
@@ -230,7 +296,11 @@ public sealed class WriteCoordination
         var hint = new Hint(_replica.Partition, target, state.Key, state.State, epoch);
         var region = _configuration.RegionOf(target.Node);
         var isNear = region == _configuration.RegionOf(_node);
-        foreach (var node in isNear || (_sloppy && _counted.Contains(target.Id)) ? _configuration.Within(region).Fallbacks : [])
+        foreach (
+            var node in isNear || (_sloppy && _counted.Contains(target.Id))
+                ? _configuration.Within(region).Fallbacks
+                : []
+        )
         {
             lock (_gate)
             {
@@ -273,8 +343,14 @@ public sealed class WriteCoordination
     }
 
     private bool IsMet() =>
-        Levels.IsMet(_counted, _level, id => _replies.TryGetValue(id, out var reply) && (reply == EventualReply.Ok || (_sloppy && reply == EventualReply.Hinted)))
-        || (EventualFaults.CountFarReplicas && _replies.Values.Count(reply => reply == EventualReply.Ok) >= _level.Needed(_counted.Members.Length));
+        Levels.IsMet(_counted, _level, id =>
+            _replies.TryGetValue(id, out var reply)
+            && (reply == EventualReply.Ok || (_sloppy && reply == EventualReply.Hinted))
+        )
+        || (
+            EventualFaults.CountFarReplicas
+            && _replies.Values.Count(reply => reply == EventualReply.Ok) >= _level.Needed(_counted.Members.Length)
+        );
 
     private async Task WaitAsync(TimeSpan patience)
     {
@@ -294,10 +370,13 @@ public sealed class WriteCoordination
             var met = IsMet();
             return new()
             {
-                Failure = met ? null : Failure.Unknown(
-                    ErrorCode.OutcomeUnknown,
-                    $"{_replies.Values.Count(reply => reply == EventualReply.Ok)} of {_configuration.All.Count} replicas have the write; "
-                    + "the requested level was not reached in time"),
+                Failure = met
+                    ? null
+                    : Failure.Unknown(
+                        ErrorCode.OutcomeUnknown,
+                        $"{_replies.Values.Count(reply => reply == EventualReply.Ok)} of {_configuration.All.Count} "
+                            + "replicas have the write; the requested level was not reached in time"
+                    ),
                 Version = local.Timestamp,
                 Dot = local.Dot,
                 Existed = local.Existed,
@@ -306,8 +385,15 @@ public sealed class WriteCoordination
                 Partition = _replica.Partition,
                 IsRepeated = local.IsRepeated,
                 State = local.State,
-                Replicas = [.. _configuration.All.Select(replica => new EventualVote(
-                    replica.Node, _replies.GetValueOrDefault(replica.Id, met ? EventualReply.Pending : EventualReply.Timeout), "", IsStale: false))],
+                Replicas =
+                [
+                    .. _configuration.All.Select(replica => new EventualVote(
+                        replica.Node,
+                        _replies.GetValueOrDefault(replica.Id, met ? EventualReply.Pending : EventualReply.Timeout),
+                        "",
+                        IsStale: false
+                    )),
+                ],
             };
         }
     }

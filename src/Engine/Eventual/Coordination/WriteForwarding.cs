@@ -5,39 +5,64 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Passes a write to a replica that coordinates it. Only one replica may create the dot of a write. So another one is tried only if the previous one says that
-/// it certainly did nothing. Without an answer the outcome is unknown.
+/// Passes a write to a replica that coordinates it. Only one replica may create the dot of a write. So another one is
+/// tried only if the previous one says that it certainly did nothing. Without an answer the outcome is unknown.
 /// </summary>
 /// <param name="isReachable">Whether calling a node makes sense now.</param>
 /// <param name="put">Passes the write to a replica. Returns null if no answer came in time.</param>
-public sealed class WriteForwarding(Func<string, bool> isReachable, Func<ReplicaDescriptor, Task<EventualWriteResult?>> put)
+public sealed class WriteForwarding(
+    Func<string, bool> isReachable,
+    Func<ReplicaDescriptor, Task<EventualWriteResult?>> put
+)
 {
     /// <summary>Ignores the options; kept for programs that were compiled against it.</summary>
     [Obsolete("Use the constructor without options.")]
-    public WriteForwarding(Func<string, bool> isReachable, Func<ReplicaDescriptor, Task<EventualWriteResult?>> put, EventualOptions options)
-        : this(isReachable, put)
-    {
-    }
+    public WriteForwarding(
+        Func<string, bool> isReachable,
+        Func<ReplicaDescriptor, Task<EventualWriteResult?>> put,
+        EventualOptions options
+    )
+        : this(isReachable, put) { }
 
     /// <summary>Tries this node's replica first, if there is one, and then the others in order of preference.</summary>
     /// <param name="configuration">The partition's replicas.</param>
     /// <param name="node">This node.</param>
-    /// <returns>If all refuse, <see cref="ErrorCode.RangeMoved"/> goes before other refusals, because another attempt may mend it.</returns>
+    /// <returns>
+    /// If all refuse, <see cref="ErrorCode.RangeMoved"/> goes before other refusals, because another attempt may mend
+    /// it.
+    /// </returns>
     public async Task<EventualWriteResult> RunAsync(PartitionConfiguration configuration, string node)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var last = EventualWriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written"));
-        foreach (var replica in configuration.All.OrderBy(replica => replica.Node == node ? 0 : 1).Where(replica => replica.Node == node || isReachable(replica.Node)))
+        var last = EventualWriteResult.Failed(
+            Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written")
+        );
+        foreach (
+            var replica in configuration
+                .All.OrderBy(replica => replica.Node == node ? 0 : 1)
+                .Where(replica => replica.Node == node || isReachable(replica.Node))
+        )
         {
             if (await put(replica) is { } result)
             {
-                if (result.Failure is not { Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.RangeMoved, Outcome: Outcome.NotApplied })
+                if (
+                    result.Failure
+                    is not {
+                        Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.RangeMoved,
+                        Outcome: Outcome.NotApplied
+                    }
+                )
                     return result;
                 last = last.Failure!.Code == ErrorCode.RangeMoved ? last : result;
             }
             else if (!EventualFaults.MintTwice)
             {
-                return EventualWriteResult.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, $"node {replica.Node} did not answer; the write may have happened"));
+                return EventualWriteResult.Failed(
+                    Failure.Unknown(
+                        ErrorCode.OutcomeUnknown,
+                        $"node {replica.Node} did not answer; the write may have happened"
+                    )
+                );
             }
         }
 

@@ -6,8 +6,9 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>
 /// A counter. For each actor it has the sum of the actor's increments, and how much of that was deleted. Immutable.
 /// <para>
-/// One log orders an actor's increments. So of two sums of an actor, the one with the larger counter is the later one, and joining takes the maximum
-/// for each actor. It is commutative, associative and idempotent. The value is the sum over all actors without the deleted part.
+/// One log orders an actor's increments. So of two sums of an actor, the one with the larger counter is the later one,
+/// and joining takes the maximum for each actor. It is commutative, associative and idempotent. The value is the sum
+/// over all actors without the deleted part.
 /// </para>
 /// <code>
 /// u8 format version, 1 · varint actors
@@ -27,7 +28,9 @@ public sealed class CounterState : IEquatable<CounterState>
 
     private CounterState(Part[] parts) => _parts = parts;
 
-    /// <summary>The counter's value. It cannot overflow, because there are at most <see cref="EventualLimits.MaxActors"/> sums.</summary>
+    /// <summary>
+    /// The counter's value. It cannot overflow, because there are at most <see cref="EventualLimits.MaxActors"/> sums.
+    /// </summary>
     public Int128 Value => _parts.Aggregate(Int128.Zero, (sum, part) => sum + part.Sum - part.DeletedSum);
 
     /// <summary>Adds an increment.</summary>
@@ -49,7 +52,8 @@ public sealed class CounterState : IEquatable<CounterState>
     }
 
     /// <summary>Deletes everything counted so far. Increments that this state has not seen still count.</summary>
-    public CounterState Reset() => new(Array.ConvertAll(_parts, part => part with { DeletedUpTo = part.Last, DeletedSum = part.Sum }));
+    public CounterState Reset() =>
+        new(Array.ConvertAll(_parts, part => part with { DeletedUpTo = part.Last, DeletedSum = part.Sum }));
 
     /// <summary>Returns the union of both states.</summary>
     public CounterState Join(CounterState other)

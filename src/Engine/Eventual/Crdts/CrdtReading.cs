@@ -9,16 +9,21 @@ public static class CrdtReading
     public static CounterState Counter(DottedSet set)
     {
         ArgumentNullException.ThrowIfNull(set);
-        return set.Siblings.Aggregate(CounterState.Zero, (joined, sibling) => joined.Join(CounterState.Decode(sibling.Stored)));
+        return set.Siblings.Aggregate(CounterState.Zero, (joined, sibling) =>
+            joined.Join(CounterState.Decode(sibling.Stored))
+        );
     }
 
     /// <summary>Returns the set, map or register of a key.</summary>
     public static DotMapState Map(DottedSet set)
     {
         ArgumentNullException.ThrowIfNull(set);
-        return set.Siblings.Aggregate(DotMapState.Empty, (joined, sibling) => joined.Join(DotMapState.Decode(sibling.Stored)));
+        return set.Siblings.Aggregate(DotMapState.Empty, (joined, sibling) =>
+            joined.Join(DotMapState.Decode(sibling.Stored))
+        );
     }
 
     /// <summary>Whether keys with this policy have a data type.</summary>
-    public static bool IsCrdt(ConflictPolicy policy) => policy is not (ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins);
+    public static bool IsCrdt(ConflictPolicy policy) =>
+        policy is not (ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins);
 }

@@ -15,13 +15,13 @@ public readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyM
 }
 
 /// <summary>
-/// The state of sets, maps and registers: names, each with its writes that were not superseded. The names of a set are its elements, and have no
-/// values. A register has one, empty name. Immutable.
+/// The state of sets, maps and registers: names, each with its writes that were not superseded. The names of a set are
+/// its elements, and have no values. A register has one, empty name. Immutable.
 /// <para>
-/// A write of a name supersedes the name's writes in this state, and a removal deletes them. Neither affects writes that it has not seen, so an
-/// addition wins over a concurrent removal. Joining keeps a write if both states have it or the other one has never seen it. It is commutative,
-/// associative and idempotent, and needs no tombstones. If a name has several concurrent writes, readers see the one with the highest timestamp, and
-/// the next write supersedes all.
+/// A write of a name supersedes the name's writes in this state, and a removal deletes them. Neither affects writes
+/// that it has not seen, so an addition wins over a concurrent removal. Joining keeps a write if both states have it or
+/// the other one has never seen it. It is commutative, associative and idempotent, and needs no tombstones. If a name
+/// has several concurrent writes, readers see the one with the highest timestamp, and the next write supersedes all.
 /// </para>
 /// <para>Source: Bieniusa et al., "An Optimized Conflict-free Replicated Set" (2012).</para>
 /// <code>
@@ -32,7 +32,10 @@ public readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyM
 public sealed class DotMapState : IEquatable<DotMapState>
 {
     /// <summary>The state without names and without seen writes.</summary>
-    public static readonly DotMapState Empty = new(VersionVector.Empty, new SortedList<ReadOnlyMemory<byte>, FieldWrite[]>(KeyComparer.Instance));
+    public static readonly DotMapState Empty = new(
+        VersionVector.Empty,
+        new SortedList<ReadOnlyMemory<byte>, FieldWrite[]>(KeyComparer.Instance)
+    );
 
     private const byte Format = 1;
     private const int LeastNameBytes = 2;
@@ -54,14 +57,17 @@ public sealed class DotMapState : IEquatable<DotMapState>
     public int Count => _names.Count;
 
     /// <summary>Returns the current writes of a name, ordered by dot; empty if the name does not exist.</summary>
-    public IReadOnlyList<FieldWrite> WritesOf(ReadOnlyMemory<byte> name) => _names.TryGetValue(name, out var writes) ? writes : [];
+    public IReadOnlyList<FieldWrite> WritesOf(ReadOnlyMemory<byte> name) =>
+        _names.TryGetValue(name, out var writes) ? writes : [];
 
     /// <summary>Whether this write of a name is current.</summary>
     public bool Has(ReadOnlyMemory<byte> name, Dot dot) => WritesOf(name).Any(write => write.Dot == dot);
 
     /// <summary>Returns the write that readers see; null if the name does not exist.</summary>
     public FieldWrite? WinnerOf(ReadOnlyMemory<byte> name) =>
-        _names.TryGetValue(name, out var writes) ? writes.Aggregate((best, next) => next.WinsOver(best) ? next : best) : null;
+        _names.TryGetValue(name, out var writes)
+            ? writes.Aggregate((best, next) => next.WinsOver(best) ? next : best)
+            : null;
 
     /// <summary>Writes names.</summary>
     /// <param name="write">The dot and the timestamp. The dot must be above all earlier ones of its actor.</param>
@@ -100,10 +106,14 @@ public sealed class DotMapState : IEquatable<DotMapState>
     /// <summary>Removes all names.</summary>
     /// <param name="dot">The write.</param>
     /// <param name="seen">The writes that the caller has read; only these are removed. Null removes all.</param>
-    public DotMapState Clear(Dot dot, VersionVector? seen) => Remove(dot, [.. _names.Keys.Select(name => new CrdtField(name, default))], seen);
+    public DotMapState Clear(Dot dot, VersionVector? seen) =>
+        Remove(dot, [.. _names.Keys.Select(name => new CrdtField(name, default))], seen);
 
-    /// <summary>A deliberate error for tests: forgets the seen writes, so that removed ones return with the next join.</summary>
-    internal DotMapState WithoutMemory(Dot dot) => new(VersionVector.Of([.. _names.Values.SelectMany(writes => writes).Select(write => write.Dot), dot]), _names);
+    /// <summary>
+    /// A deliberate error for tests: forgets the seen writes, so that removed ones return with the next join.
+    /// </summary>
+    internal DotMapState WithoutMemory(Dot dot) =>
+        new(VersionVector.Of([.. _names.Values.SelectMany(writes => writes).Select(write => write.Dot), dot]), _names);
 
     /// <summary>Returns the union of both states.</summary>
     public DotMapState Join(DotMapState other)
@@ -194,5 +204,7 @@ public sealed class DotMapState : IEquatable<DotMapState>
         return writes.Length > 0 ? writes : throw reader.Bad("a name has no writes");
     }
 
-    private static SortedList<ReadOnlyMemory<byte>, FieldWrite[]> Copy(SortedList<ReadOnlyMemory<byte>, FieldWrite[]> names) => new(names, KeyComparer.Instance);
+    private static SortedList<ReadOnlyMemory<byte>, FieldWrite[]> Copy(
+        SortedList<ReadOnlyMemory<byte>, FieldWrite[]> names
+    ) => new(names, KeyComparer.Instance);
 }

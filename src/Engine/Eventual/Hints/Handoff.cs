@@ -6,20 +6,28 @@ namespace GrainDb.Engine.Eventual;
 
 /// <summary>The result of a delivery.</summary>
 /// <param name="Delivered">Hints that were taken.</param>
-/// <param name="Voided">Hints of an old epoch. Comparisons have delivered their states since, so they are removed.</param>
+/// <param name="Voided">
+/// Hints of an old epoch. Comparisons have delivered their states since, so they are removed.
+/// </param>
 /// <param name="IsComplete">Whether no hint is left for the target.</param>
 public readonly record struct HandoffReport(int Delivered, int Voided, bool IsComplete);
 
 /// <summary>
-/// Delivers the hints that a node keeps to their replicas, oldest first, at a bounded rate. A delivered hint is removed. If its replica was replaced, the replacement gets
-/// it; if there is none, the first member.
+/// Delivers the hints that a node keeps to their replicas, oldest first, at a bounded rate. A delivered hint is
+/// removed. If its replica was replaced, the replacement gets it; if there is none, the first member.
 /// </summary>
 /// <param name="store">The hints.</param>
 /// <param name="transport">The way to the replicas.</param>
 /// <param name="configurations">Who holds a partition now; null when it does not exist any more.</param>
 /// <param name="options">Bounds.</param>
 /// <param name="time">For the rate.</param>
-public sealed class Handoff(HintStore store, IEventualTransport transport, Func<RangeId, PartitionConfiguration?> configurations, EventualOptions options, TimeProvider time)
+public sealed class Handoff(
+    HintStore store,
+    IEventualTransport transport,
+    Func<RangeId, PartitionConfiguration?> configurations,
+    EventualOptions options,
+    TimeProvider time
+)
 {
     /// <summary>Delivers a replica's hints.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
@@ -34,9 +42,15 @@ public sealed class Handoff(HintStore store, IEventualTransport transport, Func<
 
             // A message has one partition and one epoch.
             var first = hints[0].Hint;
-            List<StoredHint> together = [.. hints.TakeWhile(hint => hint.Hint.Partition == first.Partition && hint.Hint.Epoch == first.Epoch)];
+            List<StoredHint> together =
+            [
+                .. hints.TakeWhile(hint => hint.Hint.Partition == first.Partition && hint.Hint.Epoch == first.Epoch),
+            ];
             var outcome = await DeliverAsync(first, together).WaitAsync(cancellationToken);
-            if (outcome is not (EventualOutcome.Done or EventualOutcome.OldEpoch) || !await store.ReleaseAsync([.. together.Select(hint => hint.Lsn)]))
+            if (
+                outcome is not (EventualOutcome.Done or EventualOutcome.OldEpoch)
+                || !await store.ReleaseAsync([.. together.Select(hint => hint.Lsn)])
+            )
                 return new(delivered, voided, IsComplete: false);
             delivered += outcome == EventualOutcome.Done ? together.Count : 0;
             voided += outcome == EventualOutcome.OldEpoch ? together.Count : 0;
@@ -51,15 +65,16 @@ public sealed class Handoff(HintStore store, IEventualTransport transport, Func<
     {
         foreach (var lost in store.Lost)
         {
-            var gone = configurations(lost.Partition) is not { } configuration || !configuration.Contains(lost.Target.Id);
+            var gone =
+                configurations(lost.Partition) is not { } configuration || !configuration.Contains(lost.Target.Id);
             if (gone || await transport.MarkForRepairAsync(lost.Partition, lost.Target) == true)
                 await store.ToldAsync(lost);
         }
     }
 
     /// <summary>
-    /// Tries the target first. A target that joined lately may refuse a hint that others still take; then one of them gets it, and a comparison brings it to the target. A hint is
-    /// outdated only if all refuse it.
+    /// Tries the target first. A target that joined lately may refuse a hint that others still take; then one of them
+    /// gets it, and a comparison brings it to the target. A hint is outdated only if all refuse it.
     /// </summary>
     private async Task<EventualOutcome?> DeliverAsync(Hint first, List<StoredHint> together)
     {
@@ -72,7 +87,13 @@ public sealed class Handoff(HintStore store, IEventualTransport transport, Func<
         EventualOutcome? outcome = null;
         foreach (var to in configuration.All.OrderBy(replica => replica == target ? 0 : 1))
         {
-            var answer = transport.IsReachable(to.Node) ? await transport.MergeAsync(first.Partition, to, new(to.Id, configuration.Version, first.Epoch, states)) : null;
+            var answer = transport.IsReachable(to.Node)
+                ? await transport.MergeAsync(
+                    first.Partition,
+                    to,
+                    new(to.Id, configuration.Version, first.Epoch, states)
+                )
+                : null;
             outcome = answer?.Outcome;
             if (outcome != EventualOutcome.OldEpoch)
                 return outcome;

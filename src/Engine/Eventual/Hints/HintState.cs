@@ -104,7 +104,8 @@ internal sealed class HintBatch(HintState state, Lsn last, Func<Interfaces.Keys.
 
     public Dictionary<RangeId, long> Closing { get; } = [];
 
-    public long BytesOf(Guid target) => state.BytesOf(target) + Added.Where(hint => hint.Target.Id == target).Sum(BytesIn);
+    public long BytesOf(Guid target) =>
+        state.BytesOf(target) + Added.Where(hint => hint.Target.Id == target).Sum(BytesIn);
 
     public bool IsLost(HintTarget target) => state.Lost.Contains(target) || _lost.Contains(target);
 

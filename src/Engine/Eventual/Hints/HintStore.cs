@@ -8,11 +8,12 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The hints that one node keeps for replicas on other nodes, in a log of its own. A hint is a state that a replica did not take, with its original versions, so delivering
-/// it twice or late does no harm.
+/// The hints that one node keeps for replicas on other nodes, in a log of its own. A hint is a state that a replica did
+/// not take, with its original versions, so delivering it twice or late does no harm.
 /// <para>
-/// A hint is durable before it is acknowledged, and stays until its target took it. It is refused when a quota is used up, and dropped when it is too old. In both cases
-/// the node remembers, durably, that the target lacks something, until the target has noted that itself. No write waits for room.
+/// A hint is durable before it is acknowledged, and stays until its target took it. It is refused when a quota is used
+/// up, and dropped when it is too old. In both cases the node remembers, durably, that the target lacks something,
+/// until the target has noted that itself. No write waits for room.
 /// </para>
 /// </summary>
 public sealed class HintStore : IDisposable
@@ -93,10 +94,17 @@ public sealed class HintStore : IDisposable
     /// <param name="files">The files.</param>
     /// <param name="clock">The node's clock; moved above every timestamp in the log.</param>
     /// <param name="schedule">Runs a flush, which blocks for the disk, on some thread that may wait.</param>
-    /// <exception cref="WalCorruptionException">A file is damaged: the hints are lost, and a new log has to replace it.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// A file is damaged: the hints are lost, and a new log has to replace it.
+    /// </exception>
     /// <exception cref="DiskFullException">There is no room to create or mend it; nothing is lost.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
-    public static HintStore Open(HintStoreOptions options, IWalFileSystem files, HybridLogicalClock clock, Action<Action> schedule)
+    public static HintStore Open(
+        HintStoreOptions options,
+        IWalFileSystem files,
+        HybridLogicalClock clock,
+        Action<Action> schedule
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(clock);
@@ -120,11 +128,18 @@ public sealed class HintStore : IDisposable
     {
         ArgumentNullException.ThrowIfNull(hint);
         return _commits.RunAsync<HintAnswer>(
-            new(hint.Key.Length + hint.State.Length, batch => Keep(batch, hint), exception => new(HintOutcome.Unable, exception.Message)),
-            refusal => new(HintOutcome.Unable, refusal.Reason));
+            new(
+                hint.Key.Length + hint.State.Length,
+                batch => Keep(batch, hint),
+                exception => new(HintOutcome.Unable, exception.Message)
+            ),
+            refusal => new(HintOutcome.Unable, refusal.Reason)
+        );
     }
 
-    /// <summary>Refuses hints of a partition below an epoch from now on, durably, and says how many there still are.</summary>
+    /// <summary>
+    /// Refuses hints of a partition below an epoch from now on, durably, and says how many there still are.
+    /// </summary>
     public Task<CloseHintsAnswer> CloseAsync(CloseHintsRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -156,7 +171,8 @@ public sealed class HintStore : IDisposable
     public Task<bool> ReleaseAsync(IReadOnlyList<Lsn> hints) => RunAsync(batch => Release(batch, hints));
 
     /// <summary>A target has noted that it lacks something.</summary>
-    public Task<bool> ToldAsync(HintTarget target) => RunAsync(batch => batch.Add(HintRecordType.Told, target.Encode()));
+    public Task<bool> ToldAsync(HintTarget target) =>
+        RunAsync(batch => batch.Add(HintRecordType.Told, target.Encode()));
 
     /// <summary>Drops hints that are too old, and notes that their targets lack something.</summary>
     /// <returns>How many.</returns>
@@ -226,16 +242,19 @@ public sealed class HintStore : IDisposable
         _log.Dispose();
     }
 
-    private Task<bool> RunAsync(Action<HintBatch> change) => _commits.RunAsync<bool>(
-        new(
-            0,
-            batch =>
-            {
-                change(batch);
-                return true;
-            },
-            _ => false),
-        _ => false);
+    private Task<bool> RunAsync(Action<HintBatch> change) =>
+        _commits.RunAsync<bool>(
+            new(
+                0,
+                batch =>
+                {
+                    change(batch);
+                    return true;
+                },
+                _ => false
+            ),
+            _ => false
+        );
 
     private HintBatch BeginBatch()
     {
@@ -255,7 +274,13 @@ public sealed class HintStore : IDisposable
 
     private HintAnswer Keep(HintBatch batch, Hint hint)
     {
-        if (hint.Epoch < Math.Max(batch.State.Closed.GetValueOrDefault(hint.Partition), batch.Closing.GetValueOrDefault(hint.Partition)))
+        if (
+            hint.Epoch
+            < Math.Max(
+                batch.State.Closed.GetValueOrDefault(hint.Partition),
+                batch.Closing.GetValueOrDefault(hint.Partition)
+            )
+        )
             return new(HintOutcome.OldEpoch, $"hints of epoch {hint.Epoch} are closed");
         if (EventualFaults.DropHint)
             return new(HintOutcome.Stored, "");
@@ -263,7 +288,10 @@ public sealed class HintStore : IDisposable
         if (batch.BytesOf(target) + bytes > _options.MaxTargetBytes || batch.Bytes + bytes > _options.MaxBytes)
         {
             batch.Lose(new(hint.Partition, hint.Target));
-            return new(HintOutcome.OverQuota, $"hints take at most {_options.MaxTargetBytes} bytes for one replica and {_options.MaxBytes} in all");
+            return new(
+                HintOutcome.OverQuota,
+                $"hints take at most {_options.MaxTargetBytes} bytes for one replica and {_options.MaxBytes} in all"
+            );
         }
 
         batch.Add(HintRecordType.Keep, StoredHint.Encode(_clock.Now(), hint));
@@ -279,10 +307,19 @@ public sealed class HintStore : IDisposable
             payload.Int64(request.Partition.Value);
             payload.Int64(request.Epoch);
             batch.Add(HintRecordType.Closed, payload.ToArray());
-            batch.Closing[request.Partition] = Math.Max(batch.Closing.GetValueOrDefault(request.Partition), request.Epoch);
+            batch.Closing[request.Partition] = Math.Max(
+                batch.Closing.GetValueOrDefault(request.Partition),
+                request.Epoch
+            );
         }
 
-        return new(IsClosed: true, batch.State.All.Select(stored => stored.Hint).Concat(batch.Added).Count(hint => hint.Partition == request.Partition && hint.Epoch < request.Epoch));
+        return new(
+            IsClosed: true,
+            batch
+                .State.All.Select(stored => stored.Hint)
+                .Concat(batch.Added)
+                .Count(hint => hint.Partition == request.Partition && hint.Epoch < request.Epoch)
+        );
     }
 
     private static void Release(HintBatch batch, IReadOnlyList<Lsn> hints)

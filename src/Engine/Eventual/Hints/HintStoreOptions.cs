@@ -8,7 +8,12 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Incarnation">Identity of the log; drawn when it is created.</param>
 /// <param name="Wal">Log settings.</param>
 /// <param name="GroupCommit">Bounds of what may wait for a flush.</param>
-public sealed record HintStoreOptions(string Directory, Guid Incarnation, WalOptions Wal, GroupCommitOptions GroupCommit)
+public sealed record HintStoreOptions(
+    string Directory,
+    Guid Incarnation,
+    WalOptions Wal,
+    GroupCommitOptions GroupCommit
+)
 {
     /// <summary>Most bytes for one replica.</summary>
     public long MaxTargetBytes { get; init; } = 32 << 20;

@@ -5,11 +5,13 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Compares the own replica with another one: first the roots, then level by level the nodes under those that differ, then the keys of leaves that differ, then the states
-/// of keys that differ, in both directions. Equal parts are never sent.
+/// Compares the own replica with another one: first the roots, then level by level the nodes under those that differ,
+/// then the keys of leaves that differ, then the states of keys that differ, in both directions. Equal parts are never
+/// sent.
 /// <para>
-/// What holds after a complete comparison: each replica has everything that the other had at the beginning. Every hash of the other one is compared with an own hash
-/// that was taken later; if they are equal, so were the states under them. Writes that come meanwhile may look like differences, which only costs sending their states.
+/// What holds after a complete comparison: each replica has everything that the other had at the beginning. Every hash
+/// of the other one is compared with an own hash that was taken later; if they are equal, so were the states under
+/// them. Writes that come meanwhile may look like differences, which only costs sending their states.
 /// </para>
 /// </summary>
 internal sealed class Exchange
@@ -27,11 +29,15 @@ internal sealed class Exchange
     private readonly long _configuration;
 
     /// <summary>
-    /// One that left the partition gives what it has, at its own epoch: what the others have deleted and forgotten since is refused, and stays deleted.
+    /// One that left the partition gives what it has, at its own epoch: what the others have deleted and forgotten
+    /// since is refused, and stays deleted.
     /// </summary>
     private readonly bool _isMember;
 
-    /// <summary>Whether to ask for many leaves at once. Between regions, three round trips for each differing leaf would take minutes.</summary>
+    /// <summary>
+    /// Whether to ask for many leaves at once. Between regions, three round trips for each differing leaf would take
+    /// minutes.
+    /// </summary>
     private readonly bool _joinsLeaves;
 
     private readonly CancellationToken _cancellationToken;
@@ -44,7 +50,8 @@ internal sealed class Exchange
         EventualOptions options,
         TimeProvider time,
         PartitionConfiguration configuration,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         _replica = replica;
         _partner = partner;
@@ -64,13 +71,23 @@ internal sealed class Exchange
         try
         {
             var request = new ExchangeRequest(_partner.Id, _configuration, _replica.Standing.Epoch);
-            var theirs = Answered(await _transport.OpenExchangeAsync(_replica.Partition, _partner, request), answer => answer.Outcome);
-            var ours = Answered(await _replica.OpenExchangeAsync(new(_replica.Id, _configuration, _isMember || EventualFaults.LeaveInNewEpoch ? theirs.Epoch : 0)), answer => answer.Outcome);
+            var theirs = Answered(await _transport.OpenExchangeAsync(_replica.Partition, _partner, request), answer =>
+                answer.Outcome
+            );
+            var ours = Answered(
+                await _replica.OpenExchangeAsync(
+                    new(_replica.Id, _configuration, _isMember || EventualFaults.LeaveInNewEpoch ? theirs.Epoch : 0)
+                ),
+                answer => answer.Outcome
+            );
             if (theirs.Root != ours.Root)
             {
                 var leaves = await FindLeavesAsync();
                 for (var done = 0; done < leaves.Count; done++)
-                    done += await CompareLeavesAsync(leaves[done], _joinsLeaves ? [.. leaves.Skip(done + 1).Take(MaxFurtherLeaves)] : null);
+                    done += await CompareLeavesAsync(
+                        leaves[done],
+                        _joinsLeaves ? [.. leaves.Skip(done + 1).Take(MaxFurtherLeaves)] : null
+                    );
             }
 
             return _report;
@@ -90,12 +107,20 @@ internal sealed class Exchange
             foreach (var nodes in differing.Chunk(_options.MaxTreeNodes))
             {
                 var request = new TreeRequest(_partner.Id, _configuration, level, nodes);
-                var theirs = Answered(await _transport.GetTreeAsync(_replica.Partition, _partner, request), answer => answer.Outcome).Hashes;
-                var ours = Answered(_replica.GetTree(request with { Replica = _replica.Id }), answer => answer.Outcome).Hashes;
+                var theirs = Answered(await _transport.GetTreeAsync(_replica.Partition, _partner, request), answer =>
+                    answer.Outcome
+                ).Hashes;
+                var ours = Answered(_replica.GetTree(request with { Replica = _replica.Id }), answer =>
+                    answer.Outcome
+                ).Hashes;
                 if (theirs.Length != ours.Length)
                     throw new StoppedException("the partner's tree has another shape");
-                next.AddRange(Enumerable.Range(0, ours.Length).Where(index => theirs[index] != ours[index])
-                    .Select(index => (nodes[index / MerkleTree.Fan] * MerkleTree.Fan) + (index % MerkleTree.Fan)));
+                next.AddRange(
+                    Enumerable
+                        .Range(0, ours.Length)
+                        .Where(index => theirs[index] != ours[index])
+                        .Select(index => (nodes[index / MerkleTree.Fan] * MerkleTree.Fan) + (index % MerkleTree.Fan))
+                );
                 await CountTreeAsync(HashBytes * (long)theirs.Length);
             }
 
@@ -112,13 +137,25 @@ internal sealed class Exchange
         ReadOnlyMemory<byte>? after = null;
         while (true)
         {
-            var request = new LeafRequest(_partner.Id, _configuration, leaf, after, _options.MaxLeafBytes) { Further = further };
-            var theirs = Answered(await _transport.GetLeafAsync(_replica.Partition, _partner, request), answer => answer.Outcome);
+            var request = new LeafRequest(_partner.Id, _configuration, leaf, after, _options.MaxLeafBytes)
+            {
+                Further = further,
+            };
+            var theirs = Answered(await _transport.GetLeafAsync(_replica.Partition, _partner, request), answer =>
+                answer.Outcome
+            );
             var last = theirs.IsLast || theirs.Keys.Length == 0;
             await CountTreeAsync(theirs.Keys.Sum(entry => (long)entry.Key.Length + HashBytes));
-            ReadOnlyMemory<byte>? end = last ? default(ReadOnlyMemory<byte>?) : theirs.Keys[^1].Key; // a bare null would become the empty key
-            var ours = OwnKeys(leaf, after, end).Concat((further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null)));
-            await ReconcileAsync(theirs.Keys, ours.ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance));
+            // A bare null would become the empty key.
+            ReadOnlyMemory<byte>? end = last ? default(ReadOnlyMemory<byte>?) : theirs.Keys[^1].Key;
+            var ours = OwnKeys(leaf, after, end)
+                .Concat(
+                    (further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null))
+                );
+            await ReconcileAsync(
+                theirs.Keys,
+                ours.ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance)
+            );
             if (last)
                 return theirs.Further;
             after = end;
@@ -134,7 +171,12 @@ internal sealed class Exchange
 
     private async Task ReconcileAsync(LeafEntry[] theirs, Dictionary<ReadOnlyMemory<byte>, ulong> ours)
     {
-        List<ReadOnlyMemory<byte>> fetch = [.. theirs.Where(entry => !ours.TryGetValue(entry.Key, out var hash) || hash != entry.Hash).Select(entry => entry.Key)];
+        List<ReadOnlyMemory<byte>> fetch =
+        [
+            .. theirs
+                .Where(entry => !ours.TryGetValue(entry.Key, out var hash) || hash != entry.Hash)
+                .Select(entry => entry.Key),
+        ];
         var known = theirs.Select(entry => entry.Key).ToHashSet(KeyComparer.Instance);
         List<ReadOnlyMemory<byte>> send = [.. ours.Keys.Where(key => !known.Contains(key))];
         _report = _report with { Differing = _report.Differing + fetch.Count + send.Count };
@@ -147,10 +189,16 @@ internal sealed class Exchange
     private async Task<List<ReadOnlyMemory<byte>>> FetchAsync(List<ReadOnlyMemory<byte>> keys)
     {
         List<ReadOnlyMemory<byte>> behind = [];
-        for (var done = 0; done < keys.Count;)
+        for (var done = 0; done < keys.Count; )
         {
             var answer = Answered(
-                await _transport.GetStatesAsync(_replica.Partition, _partner, new(_partner.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes)), answer => answer.Outcome);
+                await _transport.GetStatesAsync(
+                    _replica.Partition,
+                    _partner,
+                    new(_partner.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes)
+                ),
+                answer => answer.Outcome
+            );
             if (answer.Items.Length == 0)
                 throw new StoppedException("the partner sent nothing");
             done += answer.Items.Length;
@@ -166,19 +214,27 @@ internal sealed class Exchange
     private bool IsBehind(KeyState theirs)
     {
         var ours = _replica.Read(new(_replica.Id, _configuration, theirs.Key)).State;
-        return !ours.IsEmpty && (theirs.State.IsEmpty || !DottedSetCodec.Decode(theirs.State).Covers(DottedSetCodec.Decode(ours)));
+        return !ours.IsEmpty
+            && (theirs.State.IsEmpty || !DottedSetCodec.Decode(theirs.State).Covers(DottedSetCodec.Decode(ours)));
     }
 
     private async Task SendAsync(List<ReadOnlyMemory<byte>> keys)
     {
-        for (var done = 0; done < keys.Count;)
+        for (var done = 0; done < keys.Count; )
         {
-            var own = Answered(_replica.GetStates(new(_replica.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes)), answer => answer.Outcome);
+            var own = Answered(
+                _replica.GetStates(new(_replica.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes)),
+                answer => answer.Outcome
+            );
             done += own.Items.Length;
             KeyState[] there = [.. own.Items.Where(item => !item.State.IsEmpty)];
             if (there.Length == 0)
                 continue;
-            var taken = await _transport.MergeAsync(_replica.Partition, _partner, new(_partner.Id, _configuration, own.Epoch, there));
+            var taken = await _transport.MergeAsync(
+                _replica.Partition,
+                _partner,
+                new(_partner.Id, _configuration, own.Epoch, there)
+            );
             if (_isMember || taken is not { Outcome: EventualOutcome.OldEpoch })
                 Taken(taken);
             await CountStatesAsync(there, fetched: 0, sent: there.Length);
@@ -194,7 +250,12 @@ internal sealed class Exchange
     private async Task CountStatesAsync(KeyState[] states, int fetched, int sent)
     {
         var bytes = states.Sum(state => (long)state.Key.Length + state.State.Length);
-        _report = _report with { Fetched = _report.Fetched + fetched, Sent = _report.Sent + sent, StateBytes = _report.StateBytes + bytes };
+        _report = _report with
+        {
+            Fetched = _report.Fetched + fetched,
+            Sent = _report.Sent + sent,
+            StateBytes = _report.StateBytes + bytes,
+        };
         await _throttle.PassAsync(bytes, _cancellationToken);
     }
 
@@ -204,7 +265,9 @@ internal sealed class Exchange
         _cancellationToken.ThrowIfCancellationRequested();
         if (answer is null)
             throw new StoppedException("no answer came");
-        return outcome(answer) == EventualOutcome.Done ? answer : throw new StoppedException($"refused: {outcome(answer)}");
+        return outcome(answer) == EventualOutcome.Done
+            ? answer
+            : throw new StoppedException($"refused: {outcome(answer)}");
     }
 
     private void Taken(MergeAnswer? answer) => Answered(answer, taken => taken.Outcome);

@@ -8,7 +8,15 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Sent">States that were sent to the other one.</param>
 /// <param name="TreeBytes">Bytes of hashes and keys that were compared.</param>
 /// <param name="StateBytes">Bytes of states that were moved.</param>
-public sealed record ExchangeReport(bool IsComplete, string Problem, int Differing, int Fetched, int Sent, long TreeBytes, long StateBytes)
+public sealed record ExchangeReport(
+    bool IsComplete,
+    string Problem,
+    int Differing,
+    int Fetched,
+    int Sent,
+    long TreeBytes,
+    long StateBytes
+)
 {
     /// <summary>Adds up two results.</summary>
     public ExchangeReport Plus(ExchangeReport other)
@@ -21,7 +29,8 @@ public sealed record ExchangeReport(bool IsComplete, string Problem, int Differi
             Fetched + other.Fetched,
             Sent + other.Sent,
             TreeBytes + other.TreeBytes,
-            StateBytes + other.StateBytes);
+            StateBytes + other.StateBytes
+        );
     }
 
     /// <summary>Nothing was compared.</summary>

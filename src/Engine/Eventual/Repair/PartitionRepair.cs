@@ -4,10 +4,11 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// Compares one replica with all others of its partition. A new replica first learns from when on it may take states. A replica that needs repair counts for reads again
-/// after complete comparisons with all others since it was marked.
+/// Compares one replica with all others of its partition. A new replica first learns from when on it may take states. A
+/// replica that needs repair counts for reads again after complete comparisons with all others since it was marked.
 /// <para>
-/// It takes all others, because a write that they acknowledged together with a predecessor of this replica may have survived on any one of them.
+/// It takes all others, because a write that they acknowledged together with a predecessor of this replica may have
+/// survived on any one of them.
 /// </para>
 /// </summary>
 public sealed class PartitionRepair
@@ -18,7 +19,12 @@ public sealed class PartitionRepair
     private readonly TimeProvider _time;
 
     /// <summary>Prepares repairs of one replica.</summary>
-    public PartitionRepair(EventualReplica replica, IEventualTransport transport, EventualOptions options, TimeProvider time)
+    public PartitionRepair(
+        EventualReplica replica,
+        IEventualTransport transport,
+        EventualOptions options,
+        TimeProvider time
+    )
     {
         _replica = replica;
         _transport = transport;
@@ -26,15 +32,21 @@ public sealed class PartitionRepair
         _time = time;
     }
 
-    /// <summary>When the replica last agreed with all others, by the clock of <see cref="TimeProvider"/>; null before the first time since it was opened.</summary>
+    /// <summary>
+    /// When the replica last agreed with all others, by the clock of <see cref="TimeProvider"/>; null before the first
+    /// time since it was opened.
+    /// </summary>
     public DateTimeOffset? LastAgreement { get; private set; }
 
     /// <summary>
-    /// Compares the replica with all others: one after the other with those of its region, and with one of each other region. That moves nearly all states.
-    /// The remaining comparisons mostly wait for the network, and run at once.
+    /// Compares the replica with all others: one after the other with those of its region, and with one of each other
+    /// region. That moves nearly all states. The remaining comparisons mostly wait for the network, and run at once.
     /// </summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
-    public async Task<ExchangeReport> RunAsync(PartitionConfiguration configuration, CancellationToken cancellationToken)
+    public async Task<ExchangeReport> RunAsync(
+        PartitionConfiguration configuration,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(configuration);
         if (!_replica.Standing.IsJoined && await JoinAsync(configuration) is { } problem)
@@ -45,7 +57,14 @@ public sealed class PartitionRepair
         var first = FirstPartners(configuration);
         foreach (var partner in first)
             report = report.Plus(await ExchangeAsync(partner, configuration, cancellationToken));
-        foreach (var other in await Task.WhenAll(Others(configuration).Except(first).Select(partner => ExchangeAsync(partner, configuration, cancellationToken)).ToList()))
+        foreach (
+            var other in await Task.WhenAll(
+                Others(configuration)
+                    .Except(first)
+                    .Select(partner => ExchangeAsync(partner, configuration, cancellationToken))
+                    .ToList()
+            )
+        )
             report = report.Plus(other);
         if (!report.IsComplete)
             return report;
@@ -57,31 +76,52 @@ public sealed class PartitionRepair
 
     /// <summary>Compares the replica with one other.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
-    public Task<ExchangeReport> ExchangeAsync(ReplicaDescriptor partner, PartitionConfiguration configuration, CancellationToken cancellationToken) =>
-        new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken).RunAsync();
+    public Task<ExchangeReport> ExchangeAsync(
+        ReplicaDescriptor partner,
+        PartitionConfiguration configuration,
+        CancellationToken cancellationToken
+    ) => new Exchange(_replica, partner, _transport, _options, _time, configuration, cancellationToken).RunAsync();
 
-    private IEnumerable<ReplicaDescriptor> Others(PartitionConfiguration configuration) => configuration.All.Where(replica => replica.Id != _replica.Id);
+    private IEnumerable<ReplicaDescriptor> Others(PartitionConfiguration configuration) =>
+        configuration.All.Where(replica => replica.Id != _replica.Id);
 
-    /// <summary>The others of this region, then the replica that has the same place as this one in each other region. So the replicas of a region share the work.</summary>
+    /// <summary>
+    /// The others of this region, then the replica that has the same place as this one in each other region. So the
+    /// replicas of a region share the work.
+    /// </summary>
     private List<ReplicaDescriptor> FirstPartners(PartitionConfiguration configuration)
     {
-        List<List<ReplicaDescriptor>> regions = [.. configuration.All.GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal).Select(region => region.ToList())];
+        List<List<ReplicaDescriptor>> regions =
+        [
+            .. configuration
+                .All.GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal)
+                .Select(region => region.ToList()),
+        ];
         if (regions.Find(region => region.Exists(replica => replica.Id == _replica.Id)) is not { } own)
-            return configuration.Regions is null ? [.. configuration.All] : [.. regions.Select(region => region[0])]; // this replica has left
+            // This replica has left.
+            return configuration.Regions is null ? [.. configuration.All] : [.. regions.Select(region => region[0])];
         var place = own.FindIndex(replica => replica.Id == _replica.Id);
-        return [.. own.Where(replica => replica.Id != _replica.Id), .. regions.Where(region => region != own).Select(region => region[place % region.Count])];
+        return
+        [
+            .. own.Where(replica => replica.Id != _replica.Id),
+            .. regions.Where(region => region != own).Select(region => region[place % region.Count]),
+        ];
     }
 
     /// <summary>
-    /// Asks a replica that has joined for its epoch. Every replica enters an epoch before any of them forgets anything under it, so no floor is above it. If all others are as new
-    /// as this one, there is nothing that could come back.
+    /// Asks a replica that has joined for its epoch. Every replica enters an epoch before any of them forgets anything
+    /// under it, so no floor is above it. If all others are as new as this one, there is nothing that could come back.
     /// </summary>
     private async Task<string?> JoinAsync(PartitionConfiguration configuration)
     {
         var asNew = 0;
         foreach (var other in Others(configuration))
         {
-            var answer = await _transport.OpenExchangeAsync(_replica.Partition, other, new(other.Id, configuration.Version, Epoch: 0));
+            var answer = await _transport.OpenExchangeAsync(
+                _replica.Partition,
+                other,
+                new(other.Id, configuration.Version, Epoch: 0)
+            );
             if (answer is { Outcome: EventualOutcome.Done })
                 return await _replica.JoinAsync(answer.Epoch) ? null : "the replica cannot write";
             asNew += answer is { Outcome: EventualOutcome.Joining } ? 1 : 0;

@@ -1,6 +1,8 @@
 namespace GrainDb.Engine.Eventual;
 
-/// <summary>Keeps a stream of messages below a rate: after each message the sender waits as long as it may take.</summary>
+/// <summary>
+/// Keeps a stream of messages below a rate: after each message the sender waits as long as it may take.
+/// </summary>
 internal sealed class Throttle(int bytesPerSecond, TimeProvider time)
 {
     /// <summary>Shorter waits are added up.</summary>

@@ -5,15 +5,17 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// One round that forgets tombstones. It is led by a replica that was just compared with all others. (1) Every replica notes what it has.
-/// (2) The leader is compared with each of them, and then with each of them again: now every replica has what any had in (1). (3) Every replica enters a new
-/// epoch: everything that is read from now on, and sent with that epoch, shows those tombstones. (4) Where hints count for writes, every node that may
-/// keep hints closes those of older epochs and has none outstanding. (5) Every replica refuses states of older epochs from now on, and forgets the tombstones
-/// that it had noted in (1).
+/// One round that forgets tombstones. It is led by a replica that was just compared with all others. (1) Every replica
+/// notes what it has. (2) The leader is compared with each of them, and then with each of them again: now every replica
+/// has what any had in (1). (3) Every replica enters a new epoch: everything that is read from now on, and sent with
+/// that epoch, shows those tombstones. (4) Where hints count for writes, every node that may keep hints closes those of
+/// older epochs and has none outstanding. (5) Every replica refuses states of older epochs from now on, and forgets the
+/// tombstones that it had noted in (1).
 /// <para>
-/// Anything that fails ends the round before (5), and nothing is forgotten. A replica that fails in (5) keeps its tombstones and gives them back to the others,
-/// which does no harm; a later round finds them again. What is under way in messages, hints and repairs from before (3) carries an older epoch, so none of it
-/// can bring back what it did not know to be deleted. A configuration that changes meanwhile, and a replica that restarts, end the round as well.
+/// Anything that fails ends the round before (5), and nothing is forgotten. A replica that fails in (5) keeps its
+/// tombstones and gives them back to the others, which does no harm; a later round finds them again. What is under way
+/// in messages, hints and repairs from before (3) carries an older epoch, so none of it can bring back what it did not
+/// know to be deleted. A configuration that changes meanwhile, and a replica that restarts, end the round as well.
 /// </para>
 /// </summary>
 public sealed class TombstoneRound
@@ -31,7 +33,13 @@ public sealed class TombstoneRound
     /// <param name="repair">Compares the leader's replica.</param>
     /// <param name="configuration">Who holds the partition.</param>
     /// <param name="id">A name that no round ever had.</param>
-    public TombstoneRound(EventualReplica replica, IEventualTransport transport, PartitionRepair repair, PartitionConfiguration configuration, Guid id)
+    public TombstoneRound(
+        EventualReplica replica,
+        IEventualTransport transport,
+        PartitionRepair repair,
+        PartitionConfiguration configuration,
+        Guid id
+    )
     {
         _replica = replica;
         _transport = transport;
@@ -42,25 +50,37 @@ public sealed class TombstoneRound
 
     /// <summary>The same; the options have no use here.</summary>
     [Obsolete("Leave the options out.")]
-    public TombstoneRound(EventualReplica replica, IEventualTransport transport, EventualOptions options, PartitionRepair repair, PartitionConfiguration configuration, Guid id)
-        : this(replica, transport, repair, configuration, id)
-    {
-    }
+    public TombstoneRound(
+        EventualReplica replica,
+        IEventualTransport transport,
+        EventualOptions options,
+        PartitionRepair repair,
+        PartitionConfiguration configuration,
+        Guid id
+    )
+        : this(replica, transport, repair, configuration, id) { }
 
     /// <summary>Carries it out.</summary>
     /// <param name="notAfter">Keys that were deleted or expired later stay.</param>
-    /// <param name="hintKeepers">Nodes that may keep hints, where hints count for writes; empty where they do not.</param>
+    /// <param name="hintKeepers">
+    /// Nodes that may keep hints, where hints count for writes; empty where they do not.
+    /// </param>
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <returns>How many keys all replicas forgot; null when the round ended before that.</returns>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>
-    public async Task<int?> RunAsync(Timestamp notAfter, IReadOnlyList<string> hintKeepers, CancellationToken cancellationToken)
+    public async Task<int?> RunAsync(
+        Timestamp notAfter,
+        IReadOnlyList<string> hintKeepers,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(hintKeepers);
         var early = EventualFaults.CollectEarly;
         if (_configuration.IsJoint)
             return null;
 
-        // Before the replicas note their tombstones, so that all note the same. One that learned of a deletion later would give it back to the others.
+        // Before the replicas note their tombstones, so that all note the same. One that learned of a deletion later
+        // would give it back to the others.
         if (!early && !await CompareAllAsync(cancellationToken))
             return null;
         var begun = await StepAllAsync(RoundStep.Begin, epoch: 0, notAfter);
@@ -75,7 +95,11 @@ public sealed class TombstoneRound
             return null;
         foreach (var node in hintKeepers)
         {
-            if (await _transport.CloseHintsAsync(node, new(_replica.Partition, epoch)) is not { IsClosed: true, Outstanding: 0 } && !early)
+            if (
+                await _transport.CloseHintsAsync(node, new(_replica.Partition, epoch))
+                    is not { IsClosed: true, Outstanding: 0 }
+                && !early
+            )
                 return null;
         }
 
@@ -120,8 +144,14 @@ public sealed class TombstoneRound
 
     private async Task<RoundAnswer?> StepAsync(ReplicaDescriptor member, RoundStep step, long epoch, Timestamp notAfter)
     {
-        var request = new RoundRequest(member.Id, _configuration.Version, _id, step, epoch, notAfter) { Mark = _marks.GetValueOrDefault(member.Id) };
-        var answer = member.Id == _replica.Id ? await _replica.StepAsync(request) : await _transport.StepAsync(_replica.Partition, member, request);
+        var request = new RoundRequest(member.Id, _configuration.Version, _id, step, epoch, notAfter)
+        {
+            Mark = _marks.GetValueOrDefault(member.Id),
+        };
+        var answer =
+            member.Id == _replica.Id
+                ? await _replica.StepAsync(request)
+                : await _transport.StepAsync(_replica.Partition, member, request);
         return answer is { Outcome: EventualOutcome.Done } ? answer : null;
     }
 }

@@ -7,7 +7,8 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>The remembered result of a write with an idempotency key.</summary>
 /// <param name="Lsn">The LSN of the record that contains the result.</param>
 /// <param name="Result">The result.</param>
-internal sealed record StoredRequest(Lsn Lsn, RequestResult Result) : StoredResult(Result.Stamp, Result.Version, Result.Existed, Result.Version)
+internal sealed record StoredRequest(Lsn Lsn, RequestResult Result)
+    : StoredResult(Result.Stamp, Result.Version, Result.Existed, Result.Version)
 {
     public override long Bytes => base.Bytes + Result.Context.Length;
 

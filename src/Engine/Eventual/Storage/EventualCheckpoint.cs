@@ -74,7 +74,12 @@ internal static class EventualCheckpoint
 
     /// <summary>Reads a block into the state.</summary>
     /// <exception cref="InvalidDataException">The block is malformed.</exception>
-    public static void Load(ReadOnlyMemory<byte> block, EventualStore store, ConflictLog conflicts, IdempotencyMemory<StoredRequest> requests)
+    public static void Load(
+        ReadOnlyMemory<byte> block,
+        EventualStore store,
+        ConflictLog conflicts,
+        IdempotencyMemory<StoredRequest> requests
+    )
     {
         var reader = new PayloadReader(block, "block of an eventual replica's checkpoint");
         var kind = reader.Byte();

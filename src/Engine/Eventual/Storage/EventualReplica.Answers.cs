@@ -21,20 +21,34 @@ public sealed partial class EventualReplica
     private int _repairMarks;
 
     /// <summary>
-    /// Carries out a write that this replica coordinates: evaluates it, gives it its dot, and makes the new state durable here. The caller then sends the state to the other
-    /// replicas. It may give the write itself to another replica only if this one certainly did nothing.
+    /// Carries out a write that this replica coordinates: evaluates it, gives it its dot, and makes the new state
+    /// durable here. The caller then sends the state to the other replicas. It may give the write itself to another
+    /// replica only if this one certainly did nothing.
     /// </summary>
     /// <param name="write">What to do.</param>
     /// <param name="configuration">Version of the caller's configuration.</param>
-    /// <param name="idempotency">Makes a repeated request have one effect: it gets the stored result. Null for none.</param>
+    /// <param name="idempotency">
+    /// Makes a repeated request have one effect: it gets the stored result. Null for none.
+    /// </param>
     public Task<LocalWrite> WriteAsync(EventualWrite write, long configuration, IdempotencyStamp? idempotency = null)
     {
         ArgumentNullException.ThrowIfNull(write);
         return _commits.RunAsync<LocalWrite>(
-            new(write.Key.Length + write.Value.Length, batch => Write(batch, write, configuration, idempotency), exception => Failed(Refused(exception))),
-            refusal => Failed(refusal.IsFull
-                ? Failure.NotApplied(ErrorCode.Overloaded, refusal.Reason) with { RetryAfter = OverloadedRetry }
-                : Failure.NotApplied(ErrorCode.Unavailable, refusal.Reason)));
+            new(
+                write.Key.Length + write.Value.Length,
+                batch => Write(batch, write, configuration, idempotency),
+                exception => Failed(Refused(exception))
+            ),
+            refusal =>
+                Failed(
+                    refusal.IsFull
+                        ? Failure.NotApplied(ErrorCode.Overloaded, refusal.Reason) with
+                        {
+                            RetryAfter = OverloadedRetry,
+                        }
+                        : Failure.NotApplied(ErrorCode.Unavailable, refusal.Reason)
+                )
+        );
     }
 
     /// <summary>Merges states, durably.</summary>
@@ -45,9 +59,12 @@ public sealed partial class EventualReplica
         try
         {
             // One record is enough for a key that several writes in one message changed.
-            items = [.. request.Items
-                .GroupBy(item => item.Key, item => DottedSetCodec.Decode(item.State), KeyComparer.Instance)
-                .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next))))];
+            items =
+            [
+                .. request
+                    .Items.GroupBy(item => item.Key, item => DottedSetCodec.Decode(item.State), KeyComparer.Instance)
+                    .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next)))),
+            ];
         }
         catch (InvalidDataException exception)
         {
@@ -55,8 +72,13 @@ public sealed partial class EventualReplica
         }
 
         return _commits.RunAsync<MergeAnswer>(
-            new(request.Items.Sum(item => item.Key.Length + item.State.Length), batch => Merge(batch, request, items), exception => Answer(EventualOutcome.Unable, exception.Message)),
-            refusal => Answer(EventualOutcome.Unable, refusal.Reason));
+            new(
+                request.Items.Sum(item => item.Key.Length + item.State.Length),
+                batch => Merge(batch, request, items),
+                exception => Answer(EventualOutcome.Unable, exception.Message)
+            ),
+            refusal => Answer(EventualOutcome.Unable, refusal.Reason)
+        );
     }
 
     /// <summary>Finds the stored result of a write with an idempotency key.</summary>
@@ -66,11 +88,20 @@ public sealed partial class EventualReplica
         lock (_gate)
         {
             var outcome = Check(_standing, query.Replica, query.Configuration);
-            return new(outcome, outcome == EventualOutcome.Done ? (_requests.Find(query.Key) ?? (query.OtherKey is { } other ? _requests.Find(other) : null))?.Result : null);
+            return new(
+                outcome,
+                outcome == EventualOutcome.Done
+                    ? (
+                        _requests.Find(query.Key) ?? (query.OtherKey is { } other ? _requests.Find(other) : null)
+                    )?.Result
+                    : null
+            );
         }
     }
 
-    /// <summary>Whether the replica that this one replaced may have carried the write out. Then others have to be asked.</summary>
+    /// <summary>
+    /// Whether the replica that this one replaced may have carried the write out. Then others have to be asked.
+    /// </summary>
     public bool MayLackRequest(string key)
     {
         lock (_gate)
@@ -81,18 +112,28 @@ public sealed partial class EventualReplica
         }
     }
 
-    /// <summary>Whether a removal from a data type has a context with writes that this replica has not seen. It could not remove them: they would come back when it hears of them.</summary>
+    /// <summary>
+    /// Whether a removal from a data type has a context with writes that this replica has not seen. It could not remove
+    /// them: they would come back when it hears of them.
+    /// </summary>
     /// <param name="write">A write of any kind.</param>
     public bool LacksWhatGoes(EventualWrite write)
     {
         ArgumentNullException.ThrowIfNull(write);
-        if (!CrdtReading.IsCrdt(Options.Policy) || write.Context.IsEmpty || !(write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove)
-            || EventualFaults.RemoveUnknown || !CausalContext.TryDecode(write.Context, write.Key.Span, out var context, out _))
+        if (
+            !CrdtReading.IsCrdt(Options.Policy)
+            || write.Context.IsEmpty
+            || !(write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove)
+            || EventualFaults.RemoveUnknown
+            || !CausalContext.TryDecode(write.Context, write.Key.Span, out var context, out _)
+        )
             return false;
         StoredKey? stored;
         lock (_gate)
             stored = _store.Find(write.Key);
-        return !(stored is null ? VersionVector.Empty : DottedSetCodec.Decode(stored.Encoded).Context).Covers(context.Seen);
+        return !(stored is null ? VersionVector.Empty : DottedSetCodec.Decode(stored.Encoded).Context).Covers(
+            context.Seen
+        );
     }
 
     /// <summary>The state of a key.</summary>
@@ -102,27 +143,47 @@ public sealed partial class EventualReplica
         lock (_gate)
         {
             var outcome = Check(_standing, request.Replica, request.Configuration);
-            return new(outcome, outcome == EventualOutcome.Done ? _store.Find(request.Key)?.Encoded : default, _standing.Epoch, _standing.NeedsRepair);
+            return new(
+                outcome,
+                outcome == EventualOutcome.Done ? _store.Find(request.Key)?.Encoded : default,
+                _standing.Epoch,
+                _standing.NeedsRepair
+            );
         }
     }
 
-    /// <summary>Begins a comparison. A newer configuration is durable before the answer, so that no request by an older one is served afterwards.</summary>
+    /// <summary>
+    /// Begins a comparison. A newer configuration is durable before the answer, so that no request by an older one is
+    /// served afterwards.
+    /// </summary>
     /// <remarks>
-    /// The replica enters a newer epoch although no round told it to. That is safe: no replica enters an epoch before all members were compared for it. If this one was
-    /// a member then, it was compared too. If it joined later, the replica that told it the epoch knew the newer configuration by then, and could not enter an epoch of
-    /// the older one any more; so nothing was forgotten under that epoch.
+    /// The replica enters a newer epoch although no round told it to. That is safe: no replica enters an epoch before
+    /// all members were compared for it. If this one was a member then, it was compared too. If it joined later, the
+    /// replica that told it the epoch knew the newer configuration by then, and could not enter an epoch of the older
+    /// one any more; so nothing was forgotten under that epoch.
     /// </remarks>
     public async Task<ExchangeAnswer> OpenExchangeAsync(ExchangeRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
         var standing = Standing;
-        var isNew = request.Configuration > standing.Configuration || (request.Epoch > standing.Epoch && standing.IsJoined);
-        if (isNew && request.Replica == Id && request.Configuration >= standing.Configuration && !await FollowAsync(request.Configuration, request.Epoch))
+        var isNew =
+            request.Configuration > standing.Configuration || (request.Epoch > standing.Epoch && standing.IsJoined);
+        if (
+            isNew
+            && request.Replica == Id
+            && request.Configuration >= standing.Configuration
+            && !await FollowAsync(request.Configuration, request.Epoch)
+        )
             return new(EventualOutcome.Unable, 0, 0, NeedsRepair: true);
         lock (_gate)
         {
             var outcome = Check(_standing, request.Replica, request.Configuration);
-            return new(outcome == EventualOutcome.Done && !_standing.IsJoined ? EventualOutcome.Joining : outcome, _store.Tree.Root, _standing.Epoch, _standing.NeedsRepair);
+            return new(
+                outcome == EventualOutcome.Done && !_standing.IsJoined ? EventualOutcome.Joining : outcome,
+                _store.Tree.Root,
+                _standing.Epoch,
+                _standing.NeedsRepair
+            );
         }
     }
 
@@ -130,14 +191,24 @@ public sealed partial class EventualReplica
     public TreeAnswer GetTree(TreeRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (request.Level is < 0 or >= MerkleTree.Levels - 1 || request.Nodes.Any(node => (uint)node >= (uint)MerkleTree.NodesOf(request.Level)))
+        if (
+            request.Level is < 0 or >= MerkleTree.Levels - 1
+            || request.Nodes.Any(node => (uint)node >= (uint)MerkleTree.NodesOf(request.Level))
+        )
             return new(EventualOutcome.Unable, []);
         lock (_gate)
         {
             var outcome = Check(_standing, request.Replica, request.Configuration);
             return outcome != EventualOutcome.Done
                 ? new(outcome, [])
-                : new(outcome, [.. request.Nodes.SelectMany(node => Enumerable.Range(node * MerkleTree.Fan, MerkleTree.Fan)).Select(child => _store.Tree.HashOf(request.Level + 1, child))]);
+                : new(
+                    outcome,
+                    [
+                        .. request
+                            .Nodes.SelectMany(node => Enumerable.Range(node * MerkleTree.Fan, MerkleTree.Fan))
+                            .Select(child => _store.Tree.HashOf(request.Level + 1, child)),
+                    ]
+                );
         }
     }
 
@@ -165,7 +236,10 @@ public sealed partial class EventualReplica
             var further = 0;
             foreach (var leaf in (request.Further ?? []).TakeWhile(leaf => (uint)leaf < MerkleTree.Leaves))
             {
-                List<LeafEntry> whole = [.. _store.Leaf(leaf, after: null).Select(pair => new LeafEntry(pair.Key, pair.Value.Hash))];
+                List<LeafEntry> whole =
+                [
+                    .. _store.Leaf(leaf, after: null).Select(pair => new LeafEntry(pair.Key, pair.Value.Hash)),
+                ];
                 bytes += whole.Sum(entry => entry.Key.Length + sizeof(ulong));
                 if (bytes > request.MaxBytes)
                     break;
@@ -230,12 +304,24 @@ public sealed partial class EventualReplica
         return _commits.RunAsync<RoundAnswer>(new(0, batch => Step(batch, request), _ => unable), _ => unable);
     }
 
-    /// <summary>Lets a new replica take part after it has learned the epoch of a complete one. From then on it takes nothing older.</summary>
+    /// <summary>
+    /// Lets a new replica take part after it has learned the epoch of a complete one. From then on it takes nothing
+    /// older.
+    /// </summary>
     /// <returns>Whether that is durable.</returns>
     public Task<bool> JoinAsync(long epoch) =>
-        ChangeAsync(standing => standing with { IsJoined = true, Epoch = Math.Max(standing.Epoch, epoch), Floor = Math.Max(standing.Floor, epoch) });
+        ChangeAsync(standing =>
+            standing with
+            {
+                IsJoined = true,
+                Epoch = Math.Max(standing.Epoch, epoch),
+                Floor = Math.Max(standing.Floor, epoch),
+            }
+        );
 
-    /// <summary>Marks that this replica may lack something. It counts for reads again after it was compared with all others.</summary>
+    /// <summary>
+    /// Marks that this replica may lack something. It counts for reads again after it was compared with all others.
+    /// </summary>
     /// <returns>Whether that is durable.</returns>
     public Task<bool> MarkForRepairAsync()
     {
@@ -246,49 +332,61 @@ public sealed partial class EventualReplica
     /// <summary>How often it was marked since it was opened.</summary>
     internal int RepairMarks => Volatile.Read(ref _repairMarks);
 
-    /// <summary>Removes the mark after a comparison with all others, unless the replica was marked again since.</summary>
+    /// <summary>
+    /// Removes the mark after a comparison with all others, unless the replica was marked again since.
+    /// </summary>
     /// <returns>Whether that is durable.</returns>
-    internal Task<bool> MarkRepairedAsync(int marks) => ChangeAsync(standing => standing with { NeedsRepair = standing.NeedsRepair && RepairMarks != marks });
+    internal Task<bool> MarkRepairedAsync(int marks) =>
+        ChangeAsync(standing => standing with { NeedsRepair = standing.NeedsRepair && RepairMarks != marks });
 
     /// <summary>Forgets the conflicts of a key that a write ended, after a person has looked at them.</summary>
     /// <param name="key">The user's key.</param>
     /// <param name="winner">The write that stood.</param>
     /// <returns>Whether there were any; null when their removal is not durable.</returns>
-    public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) => _commits.RunAsync<bool?>(
-        new(
-            key.Length,
-            batch =>
-            {
-                bool found;
-                lock (_gate)
-                    found = _conflicts.Has(key, winner);
-                if (found)
-                    batch.Dismiss(key, winner);
-                return found;
-            },
-            _ => null),
-        _ => null);
+    public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) =>
+        _commits.RunAsync<bool?>(
+            new(
+                key.Length,
+                batch =>
+                {
+                    bool found;
+                    lock (_gate)
+                        found = _conflicts.Has(key, winner);
+                    if (found)
+                        batch.Dismiss(key, winner);
+                    return found;
+                },
+                _ => null
+            ),
+            _ => null
+        );
 
     /// <summary>Adopts a configuration. Requests by an older one are refused from now on.</summary>
     /// <returns>Whether that is durable.</returns>
     public Task<bool> AdoptAsync(long configuration) => FollowAsync(configuration, epoch: 0);
 
-    private Task<bool> FollowAsync(long configuration, long epoch) => ChangeAsync(standing => standing with
-    {
-        Configuration = Math.Max(standing.Configuration, configuration),
-        Epoch = standing.IsJoined ? Math.Max(standing.Epoch, epoch) : standing.Epoch,
-    });
-
-    private Task<bool> ChangeAsync(Func<ReplicaStanding, ReplicaStanding> change) => _commits.RunAsync<bool>(
-        new(
-            0,
-            batch =>
+    private Task<bool> FollowAsync(long configuration, long epoch) =>
+        ChangeAsync(standing =>
+            standing with
             {
-                batch.Change(change(batch.Standing));
-                return true;
-            },
-            _ => false),
-        _ => false);
+                Configuration = Math.Max(standing.Configuration, configuration),
+                Epoch = standing.IsJoined ? Math.Max(standing.Epoch, epoch) : standing.Epoch,
+            }
+        );
+
+    private Task<bool> ChangeAsync(Func<ReplicaStanding, ReplicaStanding> change) =>
+        _commits.RunAsync<bool>(
+            new(
+                0,
+                batch =>
+                {
+                    batch.Change(change(batch.Standing));
+                    return true;
+                },
+                _ => false
+            ),
+            _ => false
+        );
 
     private EventualOutcome Check(ReplicaStanding standing, Guid replica, long configuration) =>
         replica != Id ? EventualOutcome.UnknownReplica
@@ -307,25 +405,57 @@ public sealed partial class EventualReplica
         {
             return known.Stamp.RequestHash == idempotency.RequestHash
                 ? Repeated(known, current, batch.Standing.Epoch)
-                : Failed(Failure.NotApplied(ErrorCode.IdempotencyMismatch, $"the idempotency key '{idempotency.Key}' was used for another request"));
+                : Failed(
+                    Failure.NotApplied(
+                        ErrorCode.IdempotencyMismatch,
+                        $"the idempotency key '{idempotency.Key}' was used for another request"
+                    )
+                );
         }
 
         if (WriteRefusal.WhyNotWrite(_clock) is { } ahead)
             return Failed(ahead);
         var now = _clock.Now();
-        if (WriteEvaluator.Evaluate(Options.Policy, current, write, NextDot(batch, current), now, out var result) is { } failure)
+        if (
+            WriteEvaluator.Evaluate(Options.Policy, current, write, NextDot(batch, current), now, out var result) is
+            { } failure
+        )
             return Failed(failure);
         if (!batch.TrySet(write.Key, result.Set))
-            return Failed(Failure.NotApplied(ErrorCode.TooManySiblings, "the values of the key do not fit a record of the log"));
+            return Failed(
+                Failure.NotApplied(ErrorCode.TooManySiblings, "the values of the key do not fit a record of the log")
+            );
         foreach (var conflict in result.Conflicts)
             batch.Note(conflict);
         AdoptIn(batch, configuration);
         var existed = current.Siblings.Any(sibling => sibling.IsVisibleAt(now));
         var context = CausalContext.Of(result.Set, write.Key.Span).Encode();
-        var request = idempotency is null ? null : new RequestResult(idempotency with { OtherKey = null }, result.Written.Dot, result.Written.Timestamp, existed, context);
+        var request = idempotency is null
+            ? null
+            : new RequestResult(
+                idempotency with
+                {
+                    OtherKey = null,
+                },
+                result.Written.Dot,
+                result.Written.Timestamp,
+                existed,
+                context
+            );
         if (request is not null)
             batch.Remember(request);
-        return new(null, DottedSetCodec.Encode(result.Set), result.Written.Dot, result.Written.Timestamp, existed, batch.Standing.Epoch) { Context = context, Request = request };
+        return new(
+            null,
+            DottedSetCodec.Encode(result.Set),
+            result.Written.Dot,
+            result.Written.Timestamp,
+            existed,
+            batch.Standing.Epoch
+        )
+        {
+            Context = context,
+            Request = request,
+        };
     }
 
     private RequestResult? FindRequest(ReplicaBatch batch, IdempotencyStamp stamp) =>
@@ -340,16 +470,28 @@ public sealed partial class EventualReplica
     }
 
     private static LocalWrite Repeated(RequestResult known, DottedSet current, long epoch) =>
-        new(null, current.IsEmpty ? default(ReadOnlyMemory<byte>) : DottedSetCodec.Encode(current), known.Dot, known.Version, known.Existed, epoch)
+        new(
+            null,
+            current.IsEmpty ? default(ReadOnlyMemory<byte>) : DottedSetCodec.Encode(current),
+            known.Dot,
+            known.Version,
+            known.Existed,
+            epoch
+        )
         {
             Context = known.Context,
             Request = known,
             IsRepeated = true,
         };
 
-    private Dot NextDot(ReplicaBatch batch, DottedSet current) => new(Id, EventualFaults.CounterPerKey ? current.Context[Id] + 1 : batch.Next.Value);
+    private Dot NextDot(ReplicaBatch batch, DottedSet current) =>
+        new(Id, EventualFaults.CounterPerKey ? current.Context[Id] + 1 : batch.Next.Value);
 
-    private MergeAnswer Merge(ReplicaBatch batch, MergeRequest request, (ReadOnlyMemory<byte> Key, DottedSet State)[] items)
+    private MergeAnswer Merge(
+        ReplicaBatch batch,
+        MergeRequest request,
+        (ReadOnlyMemory<byte> Key, DottedSet State)[] items
+    )
     {
         var standing = batch.Standing;
         var outcome = Check(standing, request.Replica, request.Configuration);
@@ -368,21 +510,39 @@ public sealed partial class EventualReplica
         foreach (var made in request.Requests.Where(made => FindRequest(batch, made.Stamp.Key)?.Dot != made.Dot))
             batch.Remember(made);
         AdoptIn(batch, request.Configuration);
-        return Answer(EventualOutcome.Done, "") with { Configuration = batch.Standing.Configuration, NeedsRepair = batch.Standing.NeedsRepair };
+        return Answer(EventualOutcome.Done, "") with
+        {
+            Configuration = batch.Standing.Configuration,
+            NeedsRepair = batch.Standing.NeedsRepair,
+        };
     }
 
     private string? MergeOne(ReplicaBatch batch, ReadOnlyMemory<byte> key, DottedSet state)
     {
-        // Moves the clock if the sender's is credible. The state is merged in any case: causality does not depend on clocks.
+        // Moves the clock if the sender's is credible. The state is merged in any case: causality does not depend on
+        // clocks.
         _clock.TryReceive(state.NewestTimestamp);
         var current = batch.Current(key);
         if (current.Covers(state))
             return null;
-        var merged = ConflictRules.Merge(EventualFaults.KeepLaterState ? ConflictPolicy.LastWriterWins : Options.Policy, current, state, out var losers);
+        var merged = ConflictRules.Merge(
+            EventualFaults.KeepLaterState ? ConflictPolicy.LastWriterWins : Options.Policy,
+            current,
+            state,
+            out var losers
+        );
         if (!batch.TrySet(key, merged))
             return "the values of the key do not fit a record of the log";
         if (losers.Count > 0)
-            batch.Note(ConflictRules.Record(key, ConflictResolution.Timestamp, merged.Siblings[0].Dot, losers, merged.Siblings[0].Timestamp));
+            batch.Note(
+                ConflictRules.Record(
+                    key,
+                    ConflictResolution.Timestamp,
+                    merged.Siblings[0].Dot,
+                    losers,
+                    merged.Siblings[0].Timestamp
+                )
+            );
         if (EventualFaults.HideLosers)
             return null;
         foreach (var conflict in ConflictRules.EndedFields(Options.Policy, key, current, merged))
@@ -402,7 +562,11 @@ public sealed partial class EventualReplica
         var outcome = Check(standing, request.Replica, request.Configuration);
         if (outcome == EventualOutcome.Done && !standing.IsJoined)
             outcome = EventualOutcome.Joining;
-        if (outcome == EventualOutcome.Done && request.Step != RoundStep.Begin && (request.Round != _round || request.Mark != _roundMark))
+        if (
+            outcome == EventualOutcome.Done
+            && request.Step != RoundStep.Begin
+            && (request.Round != _round || request.Mark != _roundMark)
+        )
             outcome = EventualOutcome.UnknownRound;
         if (outcome != EventualOutcome.Done)
             return new(outcome, standing.Epoch, 0, IsComplete: false);
@@ -426,10 +590,15 @@ public sealed partial class EventualReplica
 
     private RoundAnswer Forget(ReplicaBatch batch, RoundRequest request)
     {
-        List<ReadOnlyMemory<byte>> dead = [.. batch.Store.Mortal
-            .Where(pair => pair.Value.Lsn <= _roundMark && pair.Value.DeadFrom <= request.NotAfter && !batch.Changes(pair.Key))
-            .Select(pair => pair.Key)
-            .Take(MaxForgotten + 1)];
+        List<ReadOnlyMemory<byte>> dead =
+        [
+            .. batch
+                .Store.Mortal.Where(pair =>
+                    pair.Value.Lsn <= _roundMark && pair.Value.DeadFrom <= request.NotAfter && !batch.Changes(pair.Key)
+                )
+                .Select(pair => pair.Key)
+                .Take(MaxForgotten + 1),
+        ];
         var complete = dead.Count <= MaxForgotten;
         if (!complete)
             dead.RemoveAt(MaxForgotten);
@@ -437,7 +606,8 @@ public sealed partial class EventualReplica
         return new(EventualOutcome.Done, batch.Standing.Epoch, dead.Count, complete);
     }
 
-    private static LocalWrite Failed(Failure failure) => new(failure, default, default, default, Existed: false, Epoch: 0);
+    private static LocalWrite Failed(Failure failure) =>
+        new(failure, default, default, default, Existed: false, Epoch: 0);
 
     private static MergeAnswer Answer(EventualOutcome outcome, string detail) => new(outcome, detail);
 }

@@ -10,18 +10,21 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// One replica of a partition of an eventual keyspace: its log, the states of its keys, the tree over them, and its standing. It merges what others send, and gives the
-/// writes that it coordinates their dots.
+/// One replica of a partition of an eventual keyspace: its log, the states of its keys, the tree over them, and its
+/// standing. It merges what others send, and gives the writes that it coordinates their dots.
 /// <para>
-/// What holds: everything readable is durable, and everything acknowledged is readable. A dot's counter is the LSN of its record, and a state is in this log before it is
-/// sent. So no dot is given twice, even if a crash tears records off, as long as no incarnation is used again after its files were lost. A context that names a dot of
-/// this replica was made after that write, so it covers all earlier writes of the key here.
+/// What holds: everything readable is durable, and everything acknowledged is readable. A dot's counter is the LSN of
+/// its record, and a state is in this log before it is sent. So no dot is given twice, even if a crash tears records
+/// off, as long as no incarnation is used again after its files were lost. A context that names a dot of this replica
+/// was made after that write, so it covers all earlier writes of the key here.
 /// </para>
 /// <para>
-/// After a crash the newest checkpoint and the records after it give the state. A record replaces what it names, so records that a (fuzzy) checkpoint already has do no harm.
+/// After a crash the newest checkpoint and the records after it give the state. A record replaces what it names, so
+/// records that a (fuzzy) checkpoint already has do no harm.
 /// </para>
-/// Operations queue. One flush at a time evaluates them in order, makes their records durable with one write and one sync, then shows and answers them. A gate guards
-/// everything mutable. It is held for short sections and never across an await or a write.
+/// Operations queue. One flush at a time evaluates them in order, makes their records durable with one write and one
+/// sync, then shows and answers them. A gate guards everything mutable. It is held for short sections and never across
+/// an await or a write.
 /// </summary>
 public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 {
@@ -39,7 +42,12 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private bool _disposed;
     private int _checkpointing;
 
-    private EventualReplica(EventualReplicaOptions options, HybridLogicalClock clock, Action<Action> schedule, WriteAheadLog log)
+    private EventualReplica(
+        EventualReplicaOptions options,
+        HybridLogicalClock clock,
+        Action<Action> schedule,
+        WriteAheadLog log
+    )
     {
         Options = options;
         _clock = clock;
@@ -77,10 +85,17 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <param name="files">The files.</param>
     /// <param name="clock">The node's clock; moved above every timestamp in the log.</param>
     /// <param name="schedule">Runs a flush, which blocks for the disk, on some thread that may wait.</param>
-    /// <exception cref="WalCorruptionException">A file is damaged: the replica must not be used. Another one, of a new incarnation, has to replace it.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// A file is damaged: the replica must not be used. Another one, of a new incarnation, has to replace it.
+    /// </exception>
     /// <exception cref="DiskFullException">There is no room to create or mend it; nothing is lost.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
-    public static EventualReplica Open(EventualReplicaOptions options, IWalFileSystem files, HybridLogicalClock clock, Action<Action> schedule)
+    public static EventualReplica Open(
+        EventualReplicaOptions options,
+        IWalFileSystem files,
+        HybridLogicalClock clock,
+        Action<Action> schedule
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(clock);
@@ -103,8 +118,18 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     public EventualReplicaFigures GetFigures()
     {
         lock (_gate)
-            return new(_store.Keys, _store.Bytes, _store.Conflicted, _store.Mortal.Count, _conflicts.Total, _log.LastLsn, _standing, _store.Tree.Root,
-                _log.Status, _log.Status == WalStatus.Healthy ? null : _log.StatusReason);
+            return new(
+                _store.Keys,
+                _store.Bytes,
+                _store.Conflicted,
+                _store.Mortal.Count,
+                _conflicts.Total,
+                _log.LastLsn,
+                _standing,
+                _store.Tree.Root,
+                _log.Status,
+                _log.Status == WalStatus.Healthy ? null : _log.StatusReason
+            );
     }
 
     /// <summary>Conflicts that ended here after a position, oldest first.</summary>
@@ -171,10 +196,13 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>
-    /// Writes a checkpoint while work goes on, then truncates the log as far as both kept checkpoints allow. Blocks: run it on a thread that may wait.
+    /// Writes a checkpoint while work goes on, then truncates the log as far as both kept checkpoints allow. Blocks:
+    /// run it on a thread that may wait.
     /// </summary>
     /// <param name="pace">How fast it is written; null for as fast as it goes.</param>
-    /// <param name="cancellationToken">Looked at between blocks; an unfinished checkpoint leaves nothing behind.</param>
+    /// <param name="cancellationToken">
+    /// Looked at between blocks; an unfinished checkpoint leaves nothing behind.
+    /// </param>
     /// <returns>The LSN that the checkpoint names, or null when another checkpoint is being written.</returns>
     public Lsn? Checkpoint(CheckpointPace? pace, CancellationToken cancellationToken)
     {
@@ -197,8 +225,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 lock (_gate)
                     more = EventualCheckpoint.WriteKeys(_store, ref cursor, block, CheckpointSliceBytes);
                 writer.WriteBlock(block.Written);
-            }
-            while (more);
+            } while (more);
             block.Clear();
             lock (_gate)
                 EventualCheckpoint.WriteConflicts(_conflicts, block);
@@ -240,7 +267,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         List<StoredRequest> kept;
         lock (_gate)
             kept = [.. _requests.Capture()];
-        for (var done = 0; done < kept.Count;)
+        for (var done = 0; done < kept.Count; )
         {
             cancellationToken.ThrowIfCancellationRequested();
             block.Clear();
@@ -318,7 +345,9 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                     _store.Forget(reader.Sized());
                 break;
             default:
-                throw new InvalidDataException($"partition {Partition}: record {record.Lsn} has unknown type {record.Type}");
+                throw new InvalidDataException(
+                    $"partition {Partition}: record {record.Lsn} has unknown type {record.Type}"
+                );
         }
     }
 
@@ -326,13 +355,20 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private void WriteBeginning()
     {
         using var batch = new ReplicaBatch(_store, default, _applied, _clock.Now);
-        _standing = Options.Beginning == ReplicaStanding.Later ? Options.Beginning with { RequestsSince = _clock.Now() } : Options.Beginning;
+        _standing =
+            Options.Beginning == ReplicaStanding.Later
+                ? Options.Beginning with
+                {
+                    RequestsSince = _clock.Now(),
+                }
+                : Options.Beginning;
         batch.Change(_standing);
         _log.Append(batch.Records);
         _applied = batch.Records.Last;
     }
 
-    private static Failure Refused(Exception exception) => exception is DiskFullException or ObjectDisposedException
-        ? Failure.NotApplied(ErrorCode.Unavailable, $"the replica cannot write: {exception.Message}")
-        : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the replica failed while it wrote: {exception.Message}");
+    private static Failure Refused(Exception exception) =>
+        exception is DiskFullException or ObjectDisposedException
+            ? Failure.NotApplied(ErrorCode.Unavailable, $"the replica cannot write: {exception.Message}")
+            : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the replica failed while it wrote: {exception.Message}");
 }

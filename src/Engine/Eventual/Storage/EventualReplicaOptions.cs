@@ -7,7 +7,10 @@ namespace GrainDb.Engine.Eventual;
 
 /// <summary>What one replica of an eventual partition is and how it keeps its log.</summary>
 /// <param name="Partition">Its partition.</param>
-/// <param name="Incarnation">Its identity, and the actor of its dots: drawn when it is created, and never used again, not even after its disk was lost.</param>
+/// <param name="Incarnation">
+/// Its identity, and the actor of its dots: drawn when it is created, and never used again, not even after its disk was
+/// lost.
+/// </param>
 /// <param name="Directory">Its own directory.</param>
 /// <param name="Policy">The keyspace's.</param>
 /// <param name="Beginning">Its standing when it is created.</param>
@@ -20,4 +23,5 @@ public sealed record EventualReplicaOptions(
     ConflictPolicy Policy,
     ReplicaStanding Beginning,
     WalOptions Wal,
-    GroupCommitOptions GroupCommit);
+    GroupCommitOptions GroupCommit
+);

@@ -6,16 +6,23 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The states of one replica's keys in memory, sorted by the leaves of the tree over them. What holds: the tree matches the states. Not thread-safe.
+/// The states of one replica's keys in memory, sorted by the leaves of the tree over them. What holds: the tree matches
+/// the states. Not thread-safe.
 /// </summary>
 internal sealed class EventualStore
 {
-    private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<ReadOnlyMemory<byte>, StoredKey>?[MerkleTree.Leaves];
+    private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<
+        ReadOnlyMemory<byte>,
+        StoredKey
+    >?[MerkleTree.Leaves];
     private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey> _mortal = new(KeyComparer.Instance);
 
     /// <summary>The order of all keys: by leaf, then by their bytes.</summary>
-    public static Comparer<ReadOnlyMemory<byte>> Order { get; } = Comparer<ReadOnlyMemory<byte>>.Create(
-        (left, right) => LeafOf(left) - LeafOf(right) is not 0 and var byLeaf ? byLeaf : left.Span.SequenceCompareTo(right.Span));
+    public static Comparer<ReadOnlyMemory<byte>> Order { get; } =
+        Comparer<ReadOnlyMemory<byte>>.Create(
+            (left, right) =>
+                LeafOf(left) - LeafOf(right) is not 0 and var byLeaf ? byLeaf : left.Span.SequenceCompareTo(right.Span)
+        );
 
     /// <summary>Kept with every change.</summary>
     public MerkleTree Tree { get; } = new();
@@ -32,7 +39,8 @@ internal sealed class EventualStore
     /// <summary>Keys that are deleted or will expire.</summary>
     public IReadOnlyDictionary<ReadOnlyMemory<byte>, StoredKey> Mortal => _mortal;
 
-    public StoredKey? Find(ReadOnlyMemory<byte> key) => _leaves[LeafOf(key)] is { } leaf && leaf.TryGetValue(key, out var stored) ? stored : null;
+    public StoredKey? Find(ReadOnlyMemory<byte> key) =>
+        _leaves[LeafOf(key)] is { } leaf && leaf.TryGetValue(key, out var stored) ? stored : null;
 
     /// <summary>Replaces the state of a key.</summary>
     public void Set(ReadOnlyMemory<byte> key, byte[] encoded, Lsn lsn)
@@ -64,13 +72,16 @@ internal sealed class EventualStore
 
     /// <summary>The keys of a leaf after <paramref name="after"/>, in order.</summary>
     public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> Leaf(int index, ReadOnlyMemory<byte>? after) =>
-        _leaves[index] is not { } leaf ? [] : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0) : leaf;
+        _leaves[index] is not { } leaf ? []
+        : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0)
+        : leaf;
 
     /// <summary>The keys after a key, in <see cref="Order"/>; all keys if it is empty.</summary>
     public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> After(ReadOnlyMemory<byte> key)
     {
         var first = key.IsEmpty ? 0 : LeafOf(key);
-        return Leaf(first, key).Concat(_leaves.Skip(first + 1).Where(leaf => leaf is not null).SelectMany(leaf => leaf!));
+        return Leaf(first, key)
+            .Concat(_leaves.Skip(first + 1).Where(leaf => leaf is not null).SelectMany(leaf => leaf!));
     }
 
     /// <summary>Whether a leaf of the tree matches its states.</summary>
@@ -94,8 +105,12 @@ internal sealed class EventualStore
     }
 
     private static Timestamp DeadFrom(DottedSet set) =>
-        set.Siblings.Aggregate(Timestamp.Zero, (dead, sibling) =>
-            Timestamp.Later(dead, sibling.IsTombstone ? sibling.Timestamp : sibling.ExpiresAt.IsZero ? Timestamp.Max : sibling.ExpiresAt));
+        set.Siblings.Aggregate(Timestamp.Zero, (dead, sibling) => Timestamp.Later(
+                dead,
+                sibling.IsTombstone ? sibling.Timestamp
+                    : sibling.ExpiresAt.IsZero ? Timestamp.Max
+                    : sibling.ExpiresAt
+            ));
 
     private static int LeafOf(ReadOnlyMemory<byte> key) => MerkleTree.LeafOf(XxHash3.HashToUInt64(key.Span));
 

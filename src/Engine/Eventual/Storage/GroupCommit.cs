@@ -11,8 +11,9 @@ internal interface IRecordBatch : IDisposable
 }
 
 /// <summary>
-/// Carries out operations on a state with a log, in order: evaluates all that wait, makes them durable with one write and one sync, then shows and answers them. One flush at a
-/// time, on a thread that the host provides. Nothing of a batch is visible before all of it is durable, so a failed flush leaves nothing to take back.
+/// Carries out operations on a state with a log, in order: evaluates all that wait, makes them durable with one write
+/// and one sync, then shows and answers them. One flush at a time, on a thread that the host provides. Nothing of a
+/// batch is visible before all of it is durable, so a failed flush leaves nothing to take back.
 /// </summary>
 /// <typeparam name="TBatch">What one flush adds.</typeparam>
 internal sealed class GroupCommit<TBatch>
@@ -38,7 +39,13 @@ internal sealed class GroupCommit<TBatch>
     /// <param name="schedule">Runs a flush on some thread that may wait.</param>
     /// <param name="begin">An empty batch on the durable state.</param>
     /// <param name="show">Makes a durable batch visible.</param>
-    public GroupCommit(WriteAheadLog log, GroupCommitOptions bounds, Action<Action> schedule, Func<TBatch> begin, Action<TBatch> show)
+    public GroupCommit(
+        WriteAheadLog log,
+        GroupCommitOptions bounds,
+        Action<Action> schedule,
+        Func<TBatch> begin,
+        Action<TBatch> show
+    )
     {
         _log = log;
         _bounds = bounds;
@@ -89,8 +96,10 @@ internal sealed class GroupCommit<TBatch>
     private Refusal? Refuse(int bytes) =>
         _closed ? new Refusal("it is closed", IsFull: false)
         : _log.Status == WalStatus.Broken ? new Refusal(_log.StatusReason, IsFull: false)
-        : _queue.Count > 0 && (_queue.Count >= _bounds.MaxPendingRecords || _queuedBytes + bytes > _bounds.MaxPendingBytes)
-            ? _log.Status == WalStatus.DiskFull ? new Refusal(_log.StatusReason, IsFull: false) : new Refusal("too much waits for the disk", IsFull: true)
+        : _queue.Count > 0
+        && (_queue.Count >= _bounds.MaxPendingRecords || _queuedBytes + bytes > _bounds.MaxPendingBytes)
+            ? _log.Status == WalStatus.DiskFull ? new Refusal(_log.StatusReason, IsFull: false)
+                : new Refusal("too much waits for the disk", IsFull: true)
         : null;
 
     private void Flush()
@@ -149,14 +158,17 @@ internal sealed class GroupCommit<TBatch>
             operation.Evaluate(batch);
             return true;
         }
-        catch (Exception exception) when (exception is InvalidDataException or InvalidOperationException or ArgumentException)
+        catch (Exception exception)
+            when (exception is InvalidDataException or InvalidOperationException or ArgumentException)
         {
             operation.Fail(exception);
             return false;
         }
     }
 
-    /// <returns>Why the batch is not durable; null when it is. Unless the disk was full, the log is broken for good.</returns>
+    /// <returns>
+    /// Why the batch is not durable; null when it is. Unless the disk was full, the log is broken for good.
+    /// </returns>
     private Exception? TryAppend(TBatch batch)
     {
         if (batch.Records.IsEmpty)

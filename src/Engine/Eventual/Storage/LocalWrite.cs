@@ -11,7 +11,14 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Timestamp">Its timestamp.</param>
 /// <param name="Existed">Whether a value could be read here before.</param>
 /// <param name="Epoch">The replica's epoch.</param>
-public sealed record LocalWrite(Failure? Failure, ReadOnlyMemory<byte> State, Dot Dot, Timestamp Timestamp, bool Existed, long Epoch)
+public sealed record LocalWrite(
+    Failure? Failure,
+    ReadOnlyMemory<byte> State,
+    Dot Dot,
+    Timestamp Timestamp,
+    bool Existed,
+    long Epoch
+)
 {
     /// <summary>What the writer has seen.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
@@ -19,6 +26,9 @@ public sealed record LocalWrite(Failure? Failure, ReadOnlyMemory<byte> State, Do
     /// <summary>The stored result of a write with an idempotency key; null for others.</summary>
     public RequestResult? Request { get; init; }
 
-    /// <summary>Whether this repeats an earlier write. The result is the earlier one, with the current state, which is empty if all replicas have forgotten it.</summary>
+    /// <summary>
+    /// Whether this repeats an earlier write. The result is the earlier one, with the current state, which is empty if
+    /// all replicas have forgotten it.
+    /// </summary>
     public bool IsRepeated { get; init; }
 }

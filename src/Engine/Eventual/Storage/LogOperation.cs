@@ -13,7 +13,10 @@ internal abstract class LogOperation<TBatch>(int bytes)
     /// <summary>It is durable.</summary>
     public abstract void Complete();
 
-    /// <summary>It failed. Nothing happened after <see cref="Wal.DiskFullException"/> and <see cref="ObjectDisposedException"/>; otherwise the outcome is unknown.</summary>
+    /// <summary>
+    /// It failed. Nothing happened after <see cref="Wal.DiskFullException"/> and <see cref="ObjectDisposedException"/>;
+    /// otherwise the outcome is unknown.
+    /// </summary>
     public abstract void Fail(Exception exception);
 }
 
@@ -22,7 +25,8 @@ internal abstract class LogOperation<TBatch>(int bytes)
 /// <param name="bytes">Estimated bytes that it adds to the log.</param>
 /// <param name="evaluate">Evaluates it, and returns the answer for when it is durable.</param>
 /// <param name="failed">The answer when it does not become durable.</param>
-internal sealed class LogOperation<TBatch, T>(int bytes, Func<TBatch, T> evaluate, Func<Exception, T> failed) : LogOperation<TBatch>(bytes)
+internal sealed class LogOperation<TBatch, T>(int bytes, Func<TBatch, T> evaluate, Func<Exception, T> failed)
+    : LogOperation<TBatch>(bytes)
 {
     private readonly TaskCompletionSource<T> _done = new();
     private T _answer = default!;

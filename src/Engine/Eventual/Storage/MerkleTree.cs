@@ -1,8 +1,9 @@
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// A tree of hashes by which two replicas find where they differ. It has <see cref="Leaves"/> leaves; every node is the XOR of the leaves under it. A key adds one hash of itself
-/// and its state to its leaf, and XOR removes it again. So a change costs one step per level, without reading a leaf. Not thread-safe.
+/// A tree of hashes by which two replicas find where they differ. It has <see cref="Leaves"/> leaves; every node is the
+/// XOR of the leaves under it. A key adds one hash of itself and its state to its leaf, and XOR removes it again. So a
+/// change costs one step per level, without reading a leaf. Not thread-safe.
 /// <para>Source: Riak's Tictac trees (basho/riak_kv, NextGenAAE).</para>
 /// </summary>
 internal sealed class MerkleTree

@@ -8,10 +8,12 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// What one flush adds to an eventual replica. Operations are evaluated one after the other, on the durable state and what the batch has added to it. Nothing of the batch is
-/// visible before all of it is durable, so a failed flush leaves nothing to take back.
+/// What one flush adds to an eventual replica. Operations are evaluated one after the other, on the durable state and
+/// what the batch has added to it. Nothing of the batch is visible before all of it is durable, so a failed flush
+/// leaves nothing to take back.
 /// </summary>
-internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing, Lsn last, Func<Timestamp> now) : IRecordBatch
+internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing, Lsn last, Func<Timestamp> now)
+    : IRecordBatch
 {
     private readonly Dictionary<ReadOnlyMemory<byte>, (byte[]? State, Lsn Lsn)> _changed = new(KeyComparer.Instance);
     private readonly List<(Lsn Lsn, byte[] Encoded)> _conflicts = [];

@@ -4,14 +4,29 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>What a replica knows of itself, durably.</summary>
-/// <param name="Epoch">States that are read here show everything that any replica had when the round of this epoch began.</param>
+/// <param name="Epoch">
+/// States that are read here show everything that any replica had when the round of this epoch began.
+/// </param>
 /// <param name="Floor">States of a lower epoch are refused: tombstones that they may not show are forgotten.</param>
 /// <param name="Configuration">Newest configuration that it has heard of; requests by older ones are refused.</param>
-/// <param name="IsJoined">Whether it knows the floor. A new replica of a partition with data takes nothing before that.</param>
-/// <param name="NeedsRepair">Whether it may lack writes that it, or a replica that it replaced, acknowledged. Then it does not count for reads.</param>
-public readonly record struct ReplicaStanding(long Epoch, long Floor, long Configuration, bool IsJoined, bool NeedsRepair)
+/// <param name="IsJoined">
+/// Whether it knows the floor. A new replica of a partition with data takes nothing before that.
+/// </param>
+/// <param name="NeedsRepair">
+/// Whether it may lack writes that it, or a replica that it replaced, acknowledged. Then it does not count for reads.
+/// </param>
+public readonly record struct ReplicaStanding(
+    long Epoch,
+    long Floor,
+    long Configuration,
+    bool IsJoined,
+    bool NeedsRepair
+)
 {
-    /// <summary>Since when it has stored the results of writes with an idempotency key: when it replaced another replica. Zero for a first one, which has them all.</summary>
+    /// <summary>
+    /// Since when it has stored the results of writes with an idempotency key: when it replaced another replica. Zero
+    /// for a first one, which has them all.
+    /// </summary>
     public Timestamp RequestsSince { get; init; }
 
     private const byte Format = 1;
@@ -41,7 +56,13 @@ public readonly record struct ReplicaStanding(long Epoch, long Floor, long Confi
         var reader = new PayloadReader(bytes, "standing of a replica");
         reader.Version(Format);
         var flags = reader.Byte();
-        var standing = new ReplicaStanding(reader.Int64(), reader.Int64(), reader.Int64(), (flags & JoinedFlag) != 0, (flags & RepairFlag) != 0)
+        var standing = new ReplicaStanding(
+            reader.Int64(),
+            reader.Int64(),
+            reader.Int64(),
+            (flags & JoinedFlag) != 0,
+            (flags & RepairFlag) != 0
+        )
         {
             RequestsSince = reader.Timestamp(),
         };

@@ -7,6 +7,8 @@ namespace GrainDb.Engine.Eventual;
 /// <param name="Encoded">The state (<see cref="DottedSetCodec"/>).</param>
 /// <param name="Hash">Its hash in the tree.</param>
 /// <param name="Lsn">The record that brought it.</param>
-/// <param name="DeadFrom">From this timestamp on no value can be read; <see cref="Timestamp.Max"/> if one never expires.</param>
+/// <param name="DeadFrom">
+/// From this timestamp on no value can be read; <see cref="Timestamp.Max"/> if one never expires.
+/// </param>
 /// <param name="Siblings">Number of siblings.</param>
 internal sealed record StoredKey(byte[] Encoded, ulong Hash, Lsn Lsn, Timestamp DeadFrom, int Siblings);

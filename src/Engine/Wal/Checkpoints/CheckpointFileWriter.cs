@@ -2,17 +2,22 @@ using System.Buffers.Binary;
 
 namespace GrainDb.Engine.Wal;
 
-/// <summary>Writes the bytes of one checkpoint file. The caller chooses the file's name and handles failures. Not thread-safe.</summary>
+/// <summary>
+/// Writes the bytes of one checkpoint file. The caller chooses the file's name and handles failures. Not thread-safe.
+/// </summary>
 internal sealed class CheckpointFileWriter : IDisposable
 {
     private const int BufferBytes = 256 << 10;
 
     /// <summary>
-    /// Written data is synced in steps of this size. Otherwise the last sync, or a log's sync on the same disk, would wait for a large part of the state.
+    /// Written data is synced in steps of this size. Otherwise the last sync, or a log's sync on the same disk, would
+    /// wait for a large part of the state.
     /// </summary>
     public const int SyncStepBytes = 4 << 20;
 
-    /// <summary>The smaller step of checkpoints that are written at a limited rate, which must not delay the log's syncs.</summary>
+    /// <summary>
+    /// The smaller step of checkpoints that are written at a limited rate, which must not delay the log's syncs.
+    /// </summary>
     public const int PacedSyncStepBytes = 1 << 20;
 
     private readonly CheckpointHeader _header;
@@ -76,7 +81,10 @@ internal sealed class CheckpointFileWriter : IDisposable
     public static void CheckBlock(ReadOnlySpan<byte> block)
     {
         if (block.IsEmpty || block.Length > CheckpointWriter.MaxBlockBytes)
-            throw new ArgumentException($"a block has 1 to {CheckpointWriter.MaxBlockBytes} bytes, not {block.Length}", nameof(block));
+            throw new ArgumentException(
+                $"a block has 1 to {CheckpointWriter.MaxBlockBytes} bytes, not {block.Length}",
+                nameof(block)
+            );
     }
 
     private void Append(ReadOnlySpan<byte> bytes)
@@ -87,7 +95,8 @@ internal sealed class CheckpointFileWriter : IDisposable
             bytes[..count].CopyTo(_buffer.AsSpan(_buffered));
             _buffered += count;
             bytes = bytes[count..];
-            if (_buffered == BufferBytes) FlushBuffer();
+            if (_buffered == BufferBytes)
+                FlushBuffer();
         }
     }
 
@@ -96,7 +105,8 @@ internal sealed class CheckpointFileWriter : IDisposable
         _file.Write(_position, _buffer.AsSpan(0, _buffered));
         _position += _buffered;
         _buffered = 0;
-        if (_position - _syncedPosition < _syncStepBytes) return;
+        if (_position - _syncedPosition < _syncStepBytes)
+            return;
         _file.SyncData();
         _syncedPosition = _position;
     }

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The blocks and the footer of a checkpoint file (little endian). A block is <c>length u32 (never 0) | crc32c u32 | bytes</c>.
-/// Its CRC covers the block's number (u64, from 0), the length and the bytes, and so detects swapped blocks. The footer:
+/// The blocks and the footer of a checkpoint file (little endian). A block is
+/// <c>length u32 (never 0) | crc32c u32 | bytes</c>. Its CRC covers the block's number (u64, from 0), the length and
+/// the bytes, and so detects swapped blocks. The footer:
 /// <code>
 ///  0  u32  0, in place of a block's length
 ///  4  u32  crc32c over bytes 8 to 39
@@ -35,13 +36,17 @@ internal readonly record struct CheckpointFooter(long Blocks, long BlockBytes, L
     public static bool TryDecode(ReadOnlySpan<byte> source, out CheckpointFooter footer)
     {
         footer = default;
-        if (source.Length < Bytes || !source[32..Bytes].SequenceEqual(Magic)) return false;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source) != 0) return false;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes])) return false;
+        if (source.Length < Bytes || !source[32..Bytes].SequenceEqual(Magic))
+            return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(source) != 0)
+            return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc32C.Compute(source[8..Bytes]))
+            return false;
         footer = new(
             BinaryPrimitives.ReadInt64LittleEndian(source[8..]),
             BinaryPrimitives.ReadInt64LittleEndian(source[16..]),
-            new(BinaryPrimitives.ReadUInt64LittleEndian(source[24..])));
+            new(BinaryPrimitives.ReadUInt64LittleEndian(source[24..]))
+        );
         return true;
     }
 

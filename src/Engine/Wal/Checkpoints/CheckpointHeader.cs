@@ -30,7 +30,14 @@ namespace GrainDb.Engine.Wal;
 /// <param name="Epoch">The epoch of that record.</param>
 /// <param name="Timestamp">Null in a header of version 1.</param>
 /// <param name="Meta">The owner's description of the state.</param>
-internal readonly record struct CheckpointHeader(RangeId Range, Guid Incarnation, Lsn Lsn, Epoch Epoch, Timestamp? Timestamp, ReadOnlyMemory<byte> Meta)
+internal readonly record struct CheckpointHeader(
+    RangeId Range,
+    Guid Incarnation,
+    Lsn Lsn,
+    Epoch Epoch,
+    Timestamp? Timestamp,
+    ReadOnlyMemory<byte> Meta
+)
 {
     public const ushort Version = 2;
     public const int MaxMetaBytes = 16 << 20;
@@ -47,7 +54,8 @@ internal readonly record struct CheckpointHeader(RangeId Range, Guid Incarnation
     /// <summary>Writes a header of the newest version.</summary>
     public void Encode(Span<byte> destination)
     {
-        if (Timestamp is not { } timestamp) throw new InvalidOperationException("a new checkpoint needs a timestamp");
+        if (Timestamp is not { } timestamp)
+            throw new InvalidOperationException("a new checkpoint needs a timestamp");
         destination[..Bytes].Clear();
         Magic.CopyTo(destination);
         BinaryPrimitives.WriteUInt16LittleEndian(destination[8..], Version);
@@ -59,35 +67,50 @@ internal readonly record struct CheckpointHeader(RangeId Range, Guid Incarnation
         BinaryPrimitives.WriteUInt32LittleEndian(destination[56..], (uint)Meta.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[TimestampOffset..], timestamp.Value);
         Meta.Span.CopyTo(destination[FixedBytes..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(destination[(Bytes - sizeof(uint))..], Crc32C.Compute(destination[..(Bytes - sizeof(uint))]));
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            destination[(Bytes - sizeof(uint))..],
+            Crc32C.Compute(destination[..(Bytes - sizeof(uint))])
+        );
     }
 
-    /// <summary>Reads a header of any version up to the present one. If it fails, <paramref name="problem"/> says why.</summary>
-    public static bool TryRead(IWalFile file, out CheckpointHeader header, out string problem) => TryRead(file, out header, out problem, out _);
+    /// <summary>
+    /// Reads a header of any version up to the present one. If it fails, <paramref name="problem"/> says why.
+    /// </summary>
+    public static bool TryRead(IWalFile file, out CheckpointHeader header, out string problem) =>
+        TryRead(file, out header, out problem, out _);
 
-    /// <summary>Does the same. If a newer program wrote an undamaged header, <paramref name="newer"/> is its version.</summary>
+    /// <summary>
+    /// Does the same. If a newer program wrote an undamaged header, <paramref name="newer"/> is its version.
+    /// </summary>
     public static bool TryRead(IWalFile file, out CheckpointHeader header, out string problem, out int? newer)
     {
         header = default;
         newer = null;
         problem = "not a checkpoint";
         var start = new byte[FixedBytesWithoutTimestamp];
-        if (file.Read(0, start) != start.Length || !start.AsSpan(0, Magic.Length).SequenceEqual(Magic)) return false;
+        if (file.Read(0, start) != start.Length || !start.AsSpan(0, Magic.Length).SequenceEqual(Magic))
+            return false;
         var total = BinaryPrimitives.ReadUInt32LittleEndian(start.AsSpan(12));
         problem = "checkpoint header is damaged";
-        if (total is < FixedBytesWithoutTimestamp + sizeof(uint) or > FixedBytes + MaxMetaBytes + sizeof(uint)) return false;
+        if (total is < FixedBytesWithoutTimestamp + sizeof(uint) or > FixedBytes + MaxMetaBytes + sizeof(uint))
+            return false;
         var all = new byte[total];
-        if (file.Read(0, all) != all.Length) return false;
+        if (file.Read(0, all) != all.Length)
+            return false;
         var end = all.Length - sizeof(uint);
-        if (BinaryPrimitives.ReadUInt32LittleEndian(all.AsSpan(end)) != Crc32C.Compute(all.AsSpan(0, end))) return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(all.AsSpan(end)) != Crc32C.Compute(all.AsSpan(0, end)))
+            return false;
         var version = BinaryPrimitives.ReadUInt16LittleEndian(all.AsSpan(8));
         problem = $"unknown checkpoint format version {version}";
-        if (version > Version) newer = version;
-        if (version is not (Version or VersionWithoutTimestamp)) return false;
+        if (version > Version)
+            newer = version;
+        if (version is not (Version or VersionWithoutTimestamp))
+            return false;
         var hasTimestamp = version != VersionWithoutTimestamp;
         var fixedBytes = hasTimestamp ? FixedBytes : FixedBytesWithoutTimestamp;
         problem = "invalid length of the checkpoint header";
-        if (BinaryPrimitives.ReadUInt32LittleEndian(all.AsSpan(56)) != end - fixedBytes) return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(all.AsSpan(56)) != end - fixedBytes)
+            return false;
         problem = "";
         header = new(
             new(BinaryPrimitives.ReadInt64LittleEndian(all.AsSpan(16))),
@@ -95,7 +118,8 @@ internal readonly record struct CheckpointHeader(RangeId Range, Guid Incarnation
             new(BinaryPrimitives.ReadUInt64LittleEndian(all.AsSpan(40))),
             new(BinaryPrimitives.ReadUInt64LittleEndian(all.AsSpan(48))),
             hasTimestamp ? new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(all.AsSpan(TimestampOffset))) : null,
-            all.AsMemory(fixedBytes, end - fixedBytes));
+            all.AsMemory(fixedBytes, end - fixedBytes)
+        );
         return true;
     }
 }

@@ -1,8 +1,9 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Limits the rate at which one checkpoint is written. Logs share the disk with it, and requests share the processors. At full speed a checkpoint of some
-/// hundred megabytes delays every commit (PostgreSQL spreads its checkpoints for the same reason). After a stall the writer does not catch up in a burst.
+/// Limits the rate at which one checkpoint is written. Logs share the disk with it, and requests share the processors.
+/// At full speed a checkpoint of some hundred megabytes delays every commit (PostgreSQL spreads its checkpoints for the
+/// same reason). After a stall the writer does not catch up in a burst.
 /// </summary>
 /// <param name="bytesPerSecond">The average limit, above zero. It is read again for each block.</param>
 /// <param name="pause">Waits for the given time or less, and returns true if the checkpoint should end.</param>

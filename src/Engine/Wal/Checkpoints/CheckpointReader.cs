@@ -11,7 +11,10 @@ namespace GrainDb.Engine.Wal;
 /// <param name="Reason">What is wrong with it.</param>
 public sealed record InvalidCheckpoint(string File, string Reason);
 
-/// <summary>A checkpoint whose blocks were all verified when it was opened. It keeps its file open, so it stays readable while newer checkpoints replace it.</summary>
+/// <summary>
+/// A checkpoint whose blocks were all verified when it was opened. It keeps its file open, so it stays readable while
+/// newer checkpoints replace it.
+/// </summary>
 public sealed class CheckpointReader : IDisposable
 {
     private readonly IWalFile _file;
@@ -19,7 +22,12 @@ public sealed class CheckpointReader : IDisposable
     private readonly CheckpointFooter _footer;
     private readonly IReadOnlyList<long> _positions;
 
-    private CheckpointReader(IWalFile file, CheckpointHeader header, CheckpointFooter footer, IReadOnlyList<long> positions)
+    private CheckpointReader(
+        IWalFile file,
+        CheckpointHeader header,
+        CheckpointFooter footer,
+        IReadOnlyList<long> positions
+    )
     {
         _positions = positions;
         _file = file;
@@ -27,15 +35,17 @@ public sealed class CheckpointReader : IDisposable
         _footer = footer;
     }
 
-    /// <summary>The state contains every record up to and including this one. Replay begins with the next record.</summary>
+    /// <summary>
+    /// The state contains every record up to and including this one. Replay begins with the next record.
+    /// </summary>
     public Lsn Lsn => _header.Lsn;
 
     /// <summary>The epoch of the record at <see cref="Lsn"/>.</summary>
     public Epoch Epoch => _header.Epoch;
 
     /// <summary>
-    /// No record up to <see cref="Lsn"/> has a larger timestamp. Checkpoints of format version 1 do not store it; for them it is the log's largest timestamp
-    /// when the checkpoint was opened.
+    /// No record up to <see cref="Lsn"/> has a larger timestamp. Checkpoints of format version 1 do not store it; for
+    /// them it is the log's largest timestamp when the checkpoint was opened.
     /// </summary>
     public Timestamp Timestamp => _header.Timestamp ?? LargestOfLog;
 
@@ -68,7 +78,9 @@ public sealed class CheckpointReader : IDisposable
         {
             var position = _positions[(int)number];
             var problem = TryReadBlock(_file, position, number, ref buffer, out var length);
-            return problem.Length == 0 ? buffer.AsSpan(0, length).ToArray() : throw new WalCorruptionException(_file.Path, position, problem);
+            return problem.Length == 0
+                ? buffer.AsSpan(0, length).ToArray()
+                : throw new WalCorruptionException(_file.Path, position, problem);
         }
         finally
         {
@@ -87,7 +99,8 @@ public sealed class CheckpointReader : IDisposable
             for (var number = 0L; number < _footer.Blocks; number++)
             {
                 var problem = TryReadBlock(_file, position, number, ref buffer, out var length);
-                if (problem.Length > 0) throw new WalCorruptionException(_file.Path, position, problem);
+                if (problem.Length > 0)
+                    throw new WalCorruptionException(_file.Path, position, problem);
                 yield return buffer.AsMemory(0, length);
                 position += CheckpointFooter.BlockHeaderBytes + length;
             }
@@ -101,10 +114,21 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>Closes the file.</summary>
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Opens a checkpoint after checking the header, the footer and, with <paramref name="verifyBlocks"/>, every block.</summary>
-    /// <exception cref="UnknownFormatException">A newer program wrote the checkpoint. An older checkpoint beside it must not be used as the newest state.</exception>
+    /// <summary>
+    /// Opens a checkpoint after checking the header, the footer and, with <paramref name="verifyBlocks"/>, every block.
+    /// </summary>
+    /// <exception cref="UnknownFormatException">
+    /// A newer program wrote the checkpoint. An older checkpoint beside it must not be used as the newest state.
+    /// </exception>
     internal static CheckpointReader? TryOpen(
-        IWalFileSystem fileSystem, string path, RangeId range, Guid incarnation, IReadOnlyList<InvalidCheckpoint> passedOver, bool verifyBlocks, out string problem)
+        IWalFileSystem fileSystem,
+        string path,
+        RangeId range,
+        Guid incarnation,
+        IReadOnlyList<InvalidCheckpoint> passedOver,
+        bool verifyBlocks,
+        out string problem
+    )
     {
         IWalFile file;
         try
@@ -121,30 +145,54 @@ public sealed class CheckpointReader : IDisposable
         CheckpointReader? reader = null;
         try
         {
-            if (TryCheck(file, range, incarnation, verifyBlocks ? positions : null, out var header, out var footer, out problem))
+            if (
+                TryCheck(
+                    file,
+                    range,
+                    incarnation,
+                    verifyBlocks ? positions : null,
+                    out var header,
+                    out var footer,
+                    out problem
+                )
+            )
                 reader = new(file, header, footer, positions) { PassedOver = passedOver };
             return reader;
         }
         finally
         {
-            if (reader is null) file.Dispose();
+            if (reader is null)
+                file.Dispose();
         }
     }
 
     private static bool TryCheck(
-        IWalFile file, RangeId range, Guid incarnation, List<long>? positions, out CheckpointHeader header, out CheckpointFooter footer, out string problem)
+        IWalFile file,
+        RangeId range,
+        Guid incarnation,
+        List<long>? positions,
+        out CheckpointHeader header,
+        out CheckpointFooter footer,
+        out string problem
+    )
     {
         footer = default;
-        if (!CheckpointHeader.TryRead(file, out header, out problem, out var newer)) return newer is { } version ? throw new UnknownFormatException(file.Path, version) : false;
-        if (header.Range != range || header.Incarnation != incarnation) problem = $"the checkpoint belongs to range {header.Range}, incarnation {header.Incarnation}";
-        else if (!IsNameOf(Path.GetFileName(file.Path), header.Lsn)) problem = "the LSN in the header differs from the one in the file name";
-        else if (!TryReadFooter(file, header, out footer)) problem = "checkpoint footer is damaged";
-        else if (positions is not null) problem = CheckBlocks(file, header, footer, positions);
+        if (!CheckpointHeader.TryRead(file, out header, out problem, out var newer))
+            return newer is { } version ? throw new UnknownFormatException(file.Path, version) : false;
+        if (header.Range != range || header.Incarnation != incarnation)
+            problem = $"the checkpoint belongs to range {header.Range}, incarnation {header.Incarnation}";
+        else if (!IsNameOf(Path.GetFileName(file.Path), header.Lsn))
+            problem = "the LSN in the header differs from the one in the file name";
+        else if (!TryReadFooter(file, header, out footer))
+            problem = "checkpoint footer is damaged";
+        else if (positions is not null)
+            problem = CheckBlocks(file, header, footer, positions);
         return problem.Length == 0;
     }
 
     private static bool IsNameOf(string name, Lsn lsn) =>
-        name == WalFileNames.InstallCheckpoint || (WalFileNames.TryParseCheckpoint(name, out var named) && named == lsn);
+        name == WalFileNames.InstallCheckpoint
+        || (WalFileNames.TryParseCheckpoint(name, out var named) && named == lsn);
 
     private static bool TryReadFooter(IWalFile file, CheckpointHeader header, out CheckpointFooter footer)
     {
@@ -158,7 +206,12 @@ public sealed class CheckpointReader : IDisposable
             && header.Bytes + (footer.Blocks * CheckpointFooter.BlockHeaderBytes) + footer.BlockBytes == start;
     }
 
-    private static string CheckBlocks(IWalFile file, CheckpointHeader header, CheckpointFooter footer, List<long> positions)
+    private static string CheckBlocks(
+        IWalFile file,
+        CheckpointHeader header,
+        CheckpointFooter footer,
+        List<long> positions
+    )
     {
         var buffer = Array.Empty<byte>();
         var position = (long)header.Bytes;
@@ -167,7 +220,8 @@ public sealed class CheckpointReader : IDisposable
             for (var number = 0L; number < footer.Blocks; number++)
             {
                 var problem = TryReadBlock(file, position, number, ref buffer, out var length);
-                if (problem.Length > 0) return $"{problem} at offset {position}";
+                if (problem.Length > 0)
+                    return $"{problem} at offset {position}";
                 positions.Add(position);
                 position += CheckpointFooter.BlockHeaderBytes + length;
             }
@@ -184,9 +238,11 @@ public sealed class CheckpointReader : IDisposable
     {
         Span<byte> header = stackalloc byte[CheckpointFooter.BlockHeaderBytes];
         length = 0;
-        if (file.Read(position, header) != header.Length) return "the file ends inside a block";
+        if (file.Read(position, header) != header.Length)
+            return "the file ends inside a block";
         var announced = BinaryPrimitives.ReadUInt32LittleEndian(header);
-        if (announced is 0 or > CheckpointWriter.MaxBlockBytes) return "invalid block length";
+        if (announced is 0 or > CheckpointWriter.MaxBlockBytes)
+            return "invalid block length";
         length = (int)announced;
         if (buffer.Length < length)
         {
@@ -195,7 +251,10 @@ public sealed class CheckpointReader : IDisposable
         }
 
         var block = buffer.AsSpan(0, length);
-        if (file.Read(position + header.Length, block) != length) return "the file ends inside a block";
-        return BinaryPrimitives.ReadUInt32LittleEndian(header[4..]) == CheckpointFooter.BlockCrc(number, block) ? "" : "block checksum does not match";
+        if (file.Read(position + header.Length, block) != length)
+            return "the file ends inside a block";
+        return BinaryPrimitives.ReadUInt32LittleEndian(header[4..]) == CheckpointFooter.BlockCrc(number, block)
+            ? ""
+            : "block checksum does not match";
     }
 }

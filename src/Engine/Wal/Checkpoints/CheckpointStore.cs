@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The checkpoint files of one replica. It keeps the newest two, and the log keeps the records since the older one. So if the newest checkpoint is damaged,
-/// only the replay gets longer. While there is only one, the log keeps everything from LSN 1.
+/// The checkpoint files of one replica. It keeps the newest two, and the log keeps the records since the older one. So
+/// if the newest checkpoint is damaged, only the replay gets longer. While there is only one, the log keeps everything
+/// from LSN 1.
 /// </summary>
 internal sealed class CheckpointStore
 {
@@ -30,7 +31,14 @@ internal sealed class CheckpointStore
     /// <param name="directory">The replica's directory.</param>
     /// <param name="range">The range.</param>
     /// <param name="incarnation">The replica's incarnation.</param>
-    public CheckpointStore(WriteAheadLog log, Lock removing, IWalFileSystem fileSystem, string directory, RangeId range, Guid incarnation)
+    public CheckpointStore(
+        WriteAheadLog log,
+        Lock removing,
+        IWalFileSystem fileSystem,
+        string directory,
+        RangeId range,
+        Guid incarnation
+    )
     {
         _log = log;
         _removing = removing;
@@ -40,8 +48,17 @@ internal sealed class CheckpointStore
         _incarnation = incarnation;
         foreach (var name in fileSystem.ListFiles(directory).Order(StringComparer.Ordinal))
         {
-            if (!WalFileNames.TryParseCheckpoint(name, out var lsn)) continue;
-            using var reader = CheckpointReader.TryOpen(fileSystem, PathOf(lsn), range, incarnation, [], verifyBlocks: false, out var problem);
+            if (!WalFileNames.TryParseCheckpoint(name, out var lsn))
+                continue;
+            using var reader = CheckpointReader.TryOpen(
+                fileSystem,
+                PathOf(lsn),
+                range,
+                incarnation,
+                [],
+                verifyBlocks: false,
+                out var problem
+            );
             if (reader is null)
             {
                 _invalid.Add(new(PathOf(lsn), problem));
@@ -60,7 +77,8 @@ internal sealed class CheckpointStore
     {
         get
         {
-            lock (_gate) return _valid.Count == 0 ? Lsn.Zero : _valid[^1];
+            lock (_gate)
+                return _valid.Count == 0 ? Lsn.Zero : _valid[^1];
         }
     }
 
@@ -69,7 +87,8 @@ internal sealed class CheckpointStore
     {
         get
         {
-            lock (_gate) return _valid.Count == 0 ? 0 : _newestBytes;
+            lock (_gate)
+                return _valid.Count == 0 ? 0 : _newestBytes;
         }
     }
 
@@ -78,7 +97,8 @@ internal sealed class CheckpointStore
     {
         get
         {
-            lock (_gate) return _valid.Count < Kept ? Lsn.Zero : _valid[^Kept];
+            lock (_gate)
+                return _valid.Count < Kept ? Lsn.Zero : _valid[^Kept];
         }
     }
 
@@ -87,7 +107,8 @@ internal sealed class CheckpointStore
     {
         get
         {
-            lock (_gate) return [.. _invalid];
+            lock (_gate)
+                return [.. _invalid];
         }
     }
 
@@ -96,7 +117,8 @@ internal sealed class CheckpointStore
     {
         get
         {
-            lock (_gate) return _installs;
+            lock (_gate)
+                return _installs;
         }
     }
 
@@ -105,15 +127,20 @@ internal sealed class CheckpointStore
     public CheckpointHeader Header(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlySpan<byte> meta) =>
         meta.Length <= CheckpointHeader.MaxMetaBytes
             ? new(_range, _incarnation, lsn, epoch, timestamp, meta.ToArray())
-            : throw new ArgumentException($"meta has {meta.Length} bytes, at most {CheckpointHeader.MaxMetaBytes}", nameof(meta));
+            : throw new ArgumentException(
+                $"meta has {meta.Length} bytes, at most {CheckpointHeader.MaxMetaBytes}",
+                nameof(meta)
+            );
 
     public CheckpointWriter Begin(CheckpointHeader header, CheckpointOrigin origin, CheckpointPace? pace)
     {
         var lsn = header.Lsn;
-        if (lsn < Newest) throw new ArgumentException($"LSN {lsn} is below the newest checkpoint, {Newest}", nameof(header));
+        if (lsn < Newest)
+            throw new ArgumentException($"LSN {lsn} is below the newest checkpoint, {Newest}", nameof(header));
         lock (_gate)
         {
-            if (_writing) throw new InvalidOperationException("another checkpoint is being written");
+            if (_writing)
+                throw new InvalidOperationException("another checkpoint is being written");
             _writing = true;
         }
 
@@ -132,7 +159,9 @@ internal sealed class CheckpointStore
         }
     }
 
-    /// <summary>Opens the newest checkpoint whose blocks are all valid, and moves invalid ones to <see cref="Invalid"/>.</summary>
+    /// <summary>
+    /// Opens the newest checkpoint whose blocks are all valid, and moves invalid ones to <see cref="Invalid"/>.
+    /// </summary>
     public CheckpointReader? OpenNewest()
     {
         lock (_gate)
@@ -140,7 +169,15 @@ internal sealed class CheckpointStore
             while (_valid.Count > 0)
             {
                 var path = PathOf(_valid[^1]);
-                var reader = CheckpointReader.TryOpen(FileSystem, path, _range, _incarnation, [.. _invalid], verifyBlocks: true, out var problem);
+                var reader = CheckpointReader.TryOpen(
+                    FileSystem,
+                    path,
+                    _range,
+                    _incarnation,
+                    [.. _invalid],
+                    verifyBlocks: true,
+                    out var problem
+                );
                 if (reader is not null)
                 {
                     _newestBytes = reader.BlockBytes;
@@ -185,7 +222,8 @@ internal sealed class CheckpointStore
 
     public void Abandon(string temporary)
     {
-        lock (_gate) _writing = false;
+        lock (_gate)
+            _writing = false;
         FileSystem.Delete(temporary);
     }
 
@@ -208,8 +246,10 @@ internal sealed class CheckpointStore
                 _valid.RemoveRange(0, superfluous.Count);
             }
 
-            foreach (var lsn in superfluous) FileSystem.Delete(PathOf(lsn));
-            foreach (var invalid in Invalid) DeleteInvalid(invalid);
+            foreach (var lsn in superfluous)
+                FileSystem.Delete(PathOf(lsn));
+            foreach (var invalid in Invalid)
+                DeleteInvalid(invalid);
             FileSystem.SyncDirectory(_directory);
         }
         catch (Exception exception)
@@ -223,7 +263,8 @@ internal sealed class CheckpointStore
     {
         lock (_gate)
         {
-            if (_valid.Count < Kept || _valid.Any(lsn => PathOf(lsn) == invalid.File)) return;
+            if (_valid.Count < Kept || _valid.Any(lsn => PathOf(lsn) == invalid.File))
+                return;
             _invalid.Remove(invalid);
         }
 

@@ -3,8 +3,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Writes one checkpoint block by block, between other work of the replica. <see cref="Commit"/> makes it durable and visible. Without it, the checkpoint
-/// leaves no trace. A log has at most one writer at a time. Not thread-safe, but appends may run at the same time.
+/// Writes one checkpoint block by block, between other work of the replica. <see cref="Commit"/> makes it durable and
+/// visible. Without it, the checkpoint leaves no trace. A log has at most one writer at a time. Not thread-safe, but
+/// appends may run at the same time.
 /// </summary>
 public sealed class CheckpointWriter : IDisposable
 {
@@ -17,14 +18,24 @@ public sealed class CheckpointWriter : IDisposable
     private readonly CheckpointPace? _pace;
     private bool _finished;
 
-    internal CheckpointWriter(CheckpointStore store, CheckpointHeader header, CheckpointOrigin origin, CheckpointPace? pace)
+    internal CheckpointWriter(
+        CheckpointStore store,
+        CheckpointHeader header,
+        CheckpointOrigin origin,
+        CheckpointPace? pace
+    )
     {
         _store = store;
         Lsn = header.Lsn;
         Origin = origin;
         _pace = pace;
         _temporary = store.PathOf(header.Lsn) + WalFileNames.TemporarySuffix;
-        _file = new(store.FileSystem, _temporary, header, pace is null ? CheckpointFileWriter.SyncStepBytes : CheckpointFileWriter.PacedSyncStepBytes);
+        _file = new(
+            store.FileSystem,
+            _temporary,
+            header,
+            pace is null ? CheckpointFileWriter.SyncStepBytes : CheckpointFileWriter.PacedSyncStepBytes
+        );
     }
 
     /// <summary>The state contains every record up to and including this one.</summary>
@@ -36,8 +47,13 @@ public sealed class CheckpointWriter : IDisposable
     /// <summary>The state of the log when this checkpoint began.</summary>
     internal CheckpointOrigin Origin { get; }
 
-    /// <summary>Appends a block of the state, of 1 to <see cref="MaxBlockBytes"/> bytes. Waits for the disk and for the rate limit.</summary>
-    /// <exception cref="DiskFullException">The disk is full. The checkpoint is abandoned, and the log continues.</exception>
+    /// <summary>
+    /// Appends a block of the state, of 1 to <see cref="MaxBlockBytes"/> bytes. Waits for the disk and for the rate
+    /// limit.
+    /// </summary>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The checkpoint is abandoned, and the log continues.
+    /// </exception>
     /// <exception cref="WalBrokenException">Another write error.</exception>
     public void WriteBlock(ReadOnlySpan<byte> block)
     {
@@ -55,9 +71,16 @@ public sealed class CheckpointWriter : IDisposable
         _pace?.Written(_file.Bytes);
     }
 
-    /// <summary>Makes the checkpoint durable and visible (sync, rename, sync of the directory), and then deletes all but the newest two.</summary>
-    /// <exception cref="DiskFullException">The disk is full. The checkpoint is abandoned, and the log continues.</exception>
-    /// <exception cref="LogReplacedException">A snapshot was installed since the checkpoint began, so its state no longer exists. It is abandoned.</exception>
+    /// <summary>
+    /// Makes the checkpoint durable and visible (sync, rename, sync of the directory), and then deletes all but the
+    /// newest two.
+    /// </summary>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The checkpoint is abandoned, and the log continues.
+    /// </exception>
+    /// <exception cref="LogReplacedException">
+    /// A snapshot was installed since the checkpoint began, so its state no longer exists. It is abandoned.
+    /// </exception>
     /// <exception cref="WalBrokenException">Another write error.</exception>
     public void Commit()
     {
@@ -78,7 +101,8 @@ public sealed class CheckpointWriter : IDisposable
     /// <summary>Abandons the checkpoint unless it was committed.</summary>
     public void Dispose()
     {
-        if (!_finished) Abandon();
+        if (!_finished)
+            Abandon();
     }
 
     /// <summary>Handles a write error, and returns the exception to throw.</summary>

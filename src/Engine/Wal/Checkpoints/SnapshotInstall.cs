@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Writes another replica's checkpoint block by block, and replaces the whole log with it. <see cref="Commit"/> makes it take effect. Without it, nothing
-/// remains, also after a crash. Not thread-safe, but appends may run while blocks are written.
+/// Writes another replica's checkpoint block by block, and replaces the whole log with it. <see cref="Commit"/> makes
+/// it take effect. Without it, nothing remains, also after a crash. Not thread-safe, but appends may run while blocks
+/// are written.
 /// </summary>
 public sealed class SnapshotInstall : IDisposable
 {
@@ -17,7 +18,12 @@ public sealed class SnapshotInstall : IDisposable
         _log = log;
         Header = header;
         Timestamp = timestamp;
-        File = new(fileSystem, SnapshotSwitch.CheckpointIn(log.Directory) + WalFileNames.TemporarySuffix, header, CheckpointFileWriter.SyncStepBytes);
+        File = new(
+            fileSystem,
+            SnapshotSwitch.CheckpointIn(log.Directory) + WalFileNames.TemporarySuffix,
+            header,
+            CheckpointFileWriter.SyncStepBytes
+        );
     }
 
     /// <summary>The state contains every record up to and including this one.</summary>
@@ -36,8 +42,13 @@ public sealed class SnapshotInstall : IDisposable
 
     internal CheckpointFileWriter File { get; }
 
-    /// <summary>Appends a block as <see cref="CheckpointReader.ReadBlock"/> returned it, of 1 to <see cref="CheckpointWriter.MaxBlockBytes"/> bytes.</summary>
-    /// <exception cref="DiskFullException">The disk is full. The snapshot is abandoned, and the log continues.</exception>
+    /// <summary>
+    /// Appends a block as <see cref="CheckpointReader.ReadBlock"/> returned it, of 1 to
+    /// <see cref="CheckpointWriter.MaxBlockBytes"/> bytes.
+    /// </summary>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The snapshot is abandoned, and the log continues.
+    /// </exception>
     /// <exception cref="WalBrokenException">Another write error.</exception>
     public void WriteBlock(ReadOnlySpan<byte> block)
     {
@@ -55,12 +66,18 @@ public sealed class SnapshotInstall : IDisposable
     }
 
     /// <summary>
-    /// Durably replaces the log. It then is empty, continues after <see cref="Lsn"/>, and has this one checkpoint. All previous records are deleted, including
-    /// those after <see cref="Lsn"/>. No append may run at the same time.
+    /// Durably replaces the log. It then is empty, continues after <see cref="Lsn"/>, and has this one checkpoint. All
+    /// previous records are deleted, including those after <see cref="Lsn"/>. No append may run at the same time.
     /// </summary>
-    /// <exception cref="DiskFullException">The disk is full. The snapshot is abandoned, and the log continues.</exception>
-    /// <exception cref="WalBrokenException">The log is broken. After a restart it has either the old state or the new one.</exception>
-    /// <exception cref="InvalidOperationException">Another caller is changing the log. Nothing has happened, and the call may be repeated.</exception>
+    /// <exception cref="DiskFullException">
+    /// The disk is full. The snapshot is abandoned, and the log continues.
+    /// </exception>
+    /// <exception cref="WalBrokenException">
+    /// The log is broken. After a restart it has either the old state or the new one.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// Another caller is changing the log. Nothing has happened, and the call may be repeated.
+    /// </exception>
     public void Commit()
     {
         ObjectDisposedException.ThrowIf(_finished, this);
@@ -70,7 +87,8 @@ public sealed class SnapshotInstall : IDisposable
     /// <summary>Abandons the snapshot unless it was committed.</summary>
     public void Dispose()
     {
-        if (_finished) return;
+        if (_finished)
+            return;
         Close();
         _log.AbandonInstall();
     }

@@ -1,8 +1,8 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The exclusive lock of a data directory: an operating system lock (<c>flock</c>) on a file <c>LOCK</c>. It ends with the process, also after a crash. The
-/// file stays and has no meaning by itself.
+/// The exclusive lock of a data directory: an operating system lock (<c>flock</c>) on a file <c>LOCK</c>. It ends with
+/// the process, also after a crash. The file stays and has no meaning by itself.
 /// </summary>
 public sealed class DirectoryLock : IDisposable
 {

@@ -9,15 +9,19 @@ public interface IWalFile : IDisposable
     /// <summary>The length in bytes, including preallocated ones.</summary>
     long Length { get; }
 
-    /// <summary>Reads at <paramref name="offset"/>. Returns fewer bytes than requested only at the end of the file.</summary>
+    /// <summary>
+    /// Reads at <paramref name="offset"/>. Returns fewer bytes than requested only at the end of the file.
+    /// </summary>
     int Read(long offset, Span<byte> destination);
 
-    /// <summary>Writes all of <paramref name="source"/> at <paramref name="offset"/>, and extends the file if needed.</summary>
+    /// <summary>
+    /// Writes all of <paramref name="source"/> at <paramref name="offset"/>, and extends the file if needed.
+    /// </summary>
     void Write(long offset, ReadOnlySpan<byte> source);
 
     /// <summary>
-    /// Extends the file to <paramref name="length"/> with allocated zeros. If the disk is full, throws <see cref="DiskFullException"/> and leaves the file as
-    /// it was.
+    /// Extends the file to <paramref name="length"/> with allocated zeros. If the disk is full, throws
+    /// <see cref="DiskFullException"/> and leaves the file as it was.
     /// </summary>
     void Preallocate(long length);
 

@@ -1,18 +1,23 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The file operations that the log, checkpoints and hard states need. All durable state of a replica goes through this interface, so that tests can simulate
-/// torn, failed and reordered writes and full disks.
+/// The file operations that the log, checkpoints and hard states need. All durable state of a replica goes through this
+/// interface, so that tests can simulate torn, failed and reordered writes and full disks.
 /// </summary>
-/// <remarks>Throws <see cref="DiskFullException"/> if there is no space or quota left, and <see cref="WalIOException"/> for every other failed system
-/// call. It repeats nothing. A file is durable after its sync <b>and</b>, if its name is new, changed or deleted, the sync of its directory.
-/// Implementations are thread-safe.</remarks>
+/// <remarks>
+/// Throws <see cref="DiskFullException"/> if there is no space or quota left, and <see cref="WalIOException"/> for
+/// every other failed system call. It repeats nothing. A file is durable after its sync <b>and</b>, if its name is new,
+/// changed or deleted, the sync of its directory. Implementations are thread-safe.
+/// </remarks>
 public interface IWalFileSystem
 {
     /// <summary>Whether the directory exists.</summary>
     bool DirectoryExists(string path);
 
-    /// <summary>Creates one directory, whose parent must exist. Does nothing if it exists. It is durable after <see cref="SyncDirectory"/> of the parent.</summary>
+    /// <summary>
+    /// Creates one directory, whose parent must exist. Does nothing if it exists. It is durable after
+    /// <see cref="SyncDirectory"/> of the parent.
+    /// </summary>
     void CreateDirectory(string path);
 
     /// <summary>Deletes an empty directory.</summary>
@@ -37,7 +42,9 @@ public interface IWalFileSystem
     /// <exception cref="FileNotFoundException">It does not exist.</exception>
     IWalFile Open(string path);
 
-    /// <summary>Opens an existing file for reading. The reader keeps its file even if the name is deleted or replaced.</summary>
+    /// <summary>
+    /// Opens an existing file for reading. The reader keeps its file even if the name is deleted or replaced.
+    /// </summary>
     /// <exception cref="FileNotFoundException">It does not exist.</exception>
     IWalFile OpenRead(string path);
 
@@ -50,7 +57,9 @@ public interface IWalFileSystem
     /// <summary>The free bytes on the volume that contains <paramref name="directory"/>.</summary>
     long FreeBytes(string directory);
 
-    /// <summary>Takes the exclusive lock of a directory. Disposing the result, or the end of the process, releases it.</summary>
+    /// <summary>
+    /// Takes the exclusive lock of a directory. Disposing the result, or the end of the process, releases it.
+    /// </summary>
     /// <returns>Null if another process holds the lock.</returns>
     IDisposable? TryLockDirectory(string directory);
 }

@@ -21,15 +21,18 @@ internal static partial class NativeCalls
 
     public static void SyncData(SafeFileHandle handle, string path)
     {
-        if (OperatingSystem.IsLinux()) Check("fdatasync", path, () => FDataSync(handle));
-        else Sync(handle, path);
+        if (OperatingSystem.IsLinux())
+            Check("fdatasync", path, () => FDataSync(handle));
+        else
+            Sync(handle, path);
     }
 
     public static void Sync(SafeFileHandle handle, string path)
     {
         if (OperatingSystem.IsWindows())
         {
-            if (!FlushFileBuffers(handle)) throw NativeErrors.FromErrno("FlushFileBuffers", path, Marshal.GetLastPInvokeError());
+            if (!FlushFileBuffers(handle))
+                throw NativeErrors.FromErrno("FlushFileBuffers", path, Marshal.GetLastPInvokeError());
         }
         else if (OperatingSystem.IsMacOS())
         {
@@ -43,26 +46,30 @@ internal static partial class NativeCalls
 
     public static void SyncDirectory(string path)
     {
-        if (OperatingSystem.IsWindows()) return; // Windows cannot sync directories; see NativeFileSystem
+        if (OperatingSystem.IsWindows())
+            return; // Windows cannot sync directories; see NativeFileSystem
         using var handle = OpenUnix(path);
         Sync(handle, path);
     }
 
     public static void Rename(string from, string to)
     {
-        if (OperatingSystem.IsWindows()) NativeErrors.Run("rename", from, f => File.Move(f, to, overwrite: true));
-        else Check("rename", from, () => RenameUnix(from, to));
+        if (OperatingSystem.IsWindows())
+            NativeErrors.Run("rename", from, f => File.Move(f, to, overwrite: true));
+        else
+            Check("rename", from, () => RenameUnix(from, to));
     }
 
     /// <summary>
-    /// Allocates [present, length). If the file system cannot allocate, writes zeros instead. A failed attempt may have allocated a part (ext4 does), so the
-    /// file is truncated again.
+    /// Allocates [present, length). If the file system cannot allocate, writes zeros instead. A failed attempt may have
+    /// allocated a part (ext4 does), so the file is truncated again.
     /// </summary>
     public static void Allocate(NativeFile file, SafeFileHandle handle, string path, long present, long length)
     {
         try
         {
-            if (!OperatingSystem.IsLinux() || !TryAllocateLinux(handle, path, present, length)) WriteZeros(file, present, length);
+            if (!OperatingSystem.IsLinux() || !TryAllocateLinux(handle, path, present, length))
+                WriteZeros(file, present, length);
         }
         catch (DiskFullException)
         {
@@ -75,15 +82,17 @@ internal static partial class NativeCalls
     {
         // On Unix, .NET takes a shared lock when it opens a file, so opening fails if another process holds the lock.
         var handle = TryOpenLockFile(path);
-        if (handle is null || OperatingSystem.IsWindows()) return handle;
-        int result, errno;
+        if (handle is null || OperatingSystem.IsWindows())
+            return handle;
+        int result,
+            errno;
         do
         {
             result = FLock(handle, LockExclusive | LockWithoutWaiting);
             errno = Marshal.GetLastPInvokeError();
-        }
-        while (result != 0 && errno == Interrupted);
-        if (result == 0) return handle;
+        } while (result != 0 && errno == Interrupted);
+        if (result == 0)
+            return handle;
         handle.Dispose();
         return errno == WouldBlock ? null : throw NativeErrors.FromErrno("flock", path, errno);
     }
@@ -98,28 +107,33 @@ internal static partial class NativeCalls
         }
         catch (Exception exception) when (NativeErrors.IsFileError(exception))
         {
-            var held = OperatingSystem.IsWindows() ? (exception.HResult & 0xFFFF) == windowsSharingViolation : exception.HResult == WouldBlock;
+            var held = OperatingSystem.IsWindows()
+                ? (exception.HResult & 0xFFFF) == windowsSharingViolation
+                : exception.HResult == WouldBlock;
             return held ? null : throw NativeErrors.Translate("open", path, exception);
         }
     }
 
     private static bool TryAllocateLinux(SafeFileHandle handle, string path, long present, long length)
     {
-        int result, errno;
+        int result,
+            errno;
         do
         {
             result = FAllocate(handle, 0, present, length - present);
             errno = Marshal.GetLastPInvokeError();
-        }
-        while (result != 0 && errno == Interrupted);
-        if (result == 0) return true;
-        return errno is LinuxNotSupported or LinuxNoSuchCall ? false : throw NativeErrors.FromErrno("fallocate", path, errno);
+        } while (result != 0 && errno == Interrupted);
+        if (result == 0)
+            return true;
+        return errno is LinuxNotSupported or LinuxNoSuchCall
+            ? false
+            : throw NativeErrors.FromErrno("fallocate", path, errno);
     }
 
     private static void WriteZeros(NativeFile file, long from, long to)
     {
         var zeros = new byte[Math.Min(ZeroChunkBytes, to - from)];
-        for (var offset = from; offset < to;)
+        for (var offset = from; offset < to; )
         {
             var count = (int)Math.Min(zeros.Length, to - offset);
             file.Write(offset, zeros.AsSpan(0, count));
@@ -130,26 +144,27 @@ internal static partial class NativeCalls
     private static SafeFileHandle OpenUnix(string path)
     {
         var closeOnExec = OperatingSystem.IsMacOS() ? MacCloseOnExec : LinuxCloseOnExec;
-        int descriptor, errno;
+        int descriptor,
+            errno;
         do
         {
             descriptor = OpenDescriptor(path, UnixReadOnly | closeOnExec);
             errno = Marshal.GetLastPInvokeError();
-        }
-        while (descriptor < 0 && errno == Interrupted);
+        } while (descriptor < 0 && errno == Interrupted);
         return descriptor >= 0 ? new(descriptor, ownsHandle: true) : throw NativeErrors.FromErrno("open", path, errno);
     }
 
     /// <summary>
-    /// Repeats a call only after EINTR, which means that a signal came first and the call did nothing. Every other failure of a sync is final, because the
-    /// kernel may have dropped the dirty pages.
+    /// Repeats a call only after EINTR, which means that a signal came first and the call did nothing. Every other
+    /// failure of a sync is final, because the kernel may have dropped the dirty pages.
     /// </summary>
     private static void Check(string operation, string path, Func<int> call)
     {
         while (call() != 0)
         {
             var errno = Marshal.GetLastPInvokeError();
-            if (errno != Interrupted) throw NativeErrors.FromErrno(operation, path, errno);
+            if (errno != Interrupted)
+                throw NativeErrors.FromErrno(operation, path, errno);
         }
     }
 

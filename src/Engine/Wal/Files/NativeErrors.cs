@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace GrainDb.Engine.Wal;
 
-/// <summary>Converts errors of .NET and the operating system to <see cref="DiskFullException"/> or <see cref="WalIOException"/>.</summary>
+/// <summary>
+/// Converts errors of .NET and the operating system to <see cref="DiskFullException"/> or <see cref="WalIOException"/>.
+/// </summary>
 internal static class NativeErrors
 {
     // ENOSPC is the same on Linux and macOS, EDQUOT is not. Windows has ERROR_HANDLE_DISK_FULL and ERROR_DISK_FULL.
@@ -13,10 +15,11 @@ internal static class NativeErrors
     private static int QuotaExceeded => OperatingSystem.IsMacOS() ? 69 : 122;
 
     public static bool IsFileError(Exception exception) =>
-        exception is (IOException or UnauthorizedAccessException) and not (FileNotFoundException or DiskFullException or WalIOException);
+        exception
+            is (IOException or UnauthorizedAccessException)
+                and not (FileNotFoundException or DiskFullException or WalIOException);
 
-    public static void Run(string operation, string path, Action<string> action) =>
-        Run<object?>(operation, path, p =>
+    public static void Run(string operation, string path, Action<string> action) => Run<object?>(operation, path, p =>
         {
             action(p);
             return null;
@@ -38,17 +41,23 @@ internal static class NativeErrors
     public static IOException Translate(string operation, string path, Exception exception)
     {
         var code = exception.HResult;
-        if (OperatingSystem.IsWindows()) code &= 0xFFFF;
-        return IsFull(code) ? new DiskFullException(path, exception.Message) : new WalIOException(operation, path, code, exception.Message);
+        if (OperatingSystem.IsWindows())
+            code &= 0xFFFF;
+        return IsFull(code)
+            ? new DiskFullException(path, exception.Message)
+            : new WalIOException(operation, path, code, exception.Message);
     }
 
     public static IOException FromErrno(string operation, string path, int errno)
     {
         var message = new Win32Exception(errno).Message;
-        return IsFull(errno) ? new DiskFullException(path, $"{operation}: {message}") : new WalIOException(operation, path, errno, message);
+        return IsFull(errno)
+            ? new DiskFullException(path, $"{operation}: {message}")
+            : new WalIOException(operation, path, errno, message);
     }
 
-    private static bool IsFull(int code) => OperatingSystem.IsWindows()
-        ? code is WindowsHandleDiskFull or WindowsDiskFull
-        : code == NoSpace || code == QuotaExceeded;
+    private static bool IsFull(int code) =>
+        OperatingSystem.IsWindows()
+            ? code is WindowsHandleDiskFull or WindowsDiskFull
+            : code == NoSpace || code == QuotaExceeded;
 }

@@ -2,7 +2,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace GrainDb.Engine.Wal;
 
-/// <summary>A file of <see cref="NativeFileSystem"/>. .NET does the reads and writes, whose errors it reports; syncs are system calls.</summary>
+/// <summary>
+/// A file of <see cref="NativeFileSystem"/>. .NET does the reads and writes, whose errors it reports; syncs are system
+/// calls.
+/// </summary>
 internal sealed class NativeFile : IWalFile
 {
     private readonly SafeFileHandle _handle;
@@ -19,7 +22,12 @@ internal sealed class NativeFile : IWalFile
 
     // With FileShare.Delete, Windows can replace and delete files that are still open, as Unix can.
     public static NativeFile Open(string path, FileMode mode, FileAccess access) =>
-        new(path, NativeErrors.Run("open", path, p => File.OpenHandle(p, mode, access, FileShare.ReadWrite | FileShare.Delete)));
+        new(
+            path,
+            NativeErrors.Run("open", path, p =>
+                File.OpenHandle(p, mode, access, FileShare.ReadWrite | FileShare.Delete)
+            )
+        );
 
     public int Read(long offset, Span<byte> destination)
     {
@@ -29,7 +37,8 @@ internal sealed class NativeFile : IWalFile
             while (total < destination.Length)
             {
                 var read = RandomAccess.Read(_handle, destination[total..], offset + total);
-                if (read == 0) break;
+                if (read == 0)
+                    break;
                 total += read;
             }
         }
@@ -56,10 +65,12 @@ internal sealed class NativeFile : IWalFile
     public void Preallocate(long length)
     {
         var present = Length;
-        if (length > present) NativeCalls.Allocate(this, _handle, Path, present, length);
+        if (length > present)
+            NativeCalls.Allocate(this, _handle, Path, present, length);
     }
 
-    public void SetLength(long length) => NativeErrors.Run("ftruncate", Path, _ => RandomAccess.SetLength(_handle, length));
+    public void SetLength(long length) =>
+        NativeErrors.Run("ftruncate", Path, _ => RandomAccess.SetLength(_handle, length));
 
     public void SyncData() => NativeCalls.SyncData(_handle, Path);
 

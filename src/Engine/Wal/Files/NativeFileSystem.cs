@@ -5,15 +5,16 @@ namespace GrainDb.Engine.Wal;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Why not the framework's flush: .NET's <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> return normally
-/// when <c>fsync</c> fails (seen on 10.0.12 by injecting EIO with strace), and a directory cannot be opened through
-/// <c>File.OpenHandle</c>. So syncs, allocation, locks and directory handles are system calls here.
+/// Why not the framework's flush: .NET's <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> return
+/// normally when <c>fsync</c> fails (seen on 10.0.12 by injecting EIO with strace), and a directory cannot be opened
+/// through <c>File.OpenHandle</c>. So syncs, allocation, locks and directory handles are system calls here.
 /// </para>
 /// <para>
-/// Linux: <c>fdatasync</c>, <c>fsync</c>, <c>fallocate</c>, <c>flock</c>, <c>rename</c>. macOS: <c>fcntl(F_FULLFSYNC)</c> for both
-/// syncs, since its <c>fsync</c> does not reach the medium; allocation by writing zeros. Windows: <c>FlushFileBuffers</c>;
-/// names cannot be synced there, NTFS journals them, so <see cref="SyncDirectory"/> does nothing and the last
-/// renames before a power cut may be lost together; the lock is a file opened without sharing.
+/// Linux: <c>fdatasync</c>, <c>fsync</c>, <c>fallocate</c>, <c>flock</c>, <c>rename</c>. macOS:
+/// <c>fcntl(F_FULLFSYNC)</c> for both syncs, since its <c>fsync</c> does not reach the medium; allocation by writing
+/// zeros. Windows: <c>FlushFileBuffers</c>; names cannot be synced there, NTFS journals them, so
+/// <see cref="SyncDirectory"/> does nothing and the last renames before a power cut may be lost together; the lock is a
+/// file opened without sharing.
 /// </para>
 /// </remarks>
 public sealed class NativeFileSystem : IWalFileSystem
@@ -24,7 +25,8 @@ public sealed class NativeFileSystem : IWalFileSystem
     public bool DirectoryExists(string path) => Directory.Exists(path);
 
     /// <inheritdoc/>
-    public void CreateDirectory(string path) => NativeErrors.Run("mkdir", path, static p => Directory.CreateDirectory(p));
+    public void CreateDirectory(string path) =>
+        NativeErrors.Run("mkdir", path, static p => Directory.CreateDirectory(p));
 
     /// <inheritdoc/>
     public void DeleteDirectory(string path) => NativeErrors.Run("rmdir", path, Directory.Delete);
@@ -33,7 +35,8 @@ public sealed class NativeFileSystem : IWalFileSystem
     public IReadOnlyList<string> ListFiles(string directory) => Names("readdir", directory, Directory.GetFiles);
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> ListDirectories(string directory) => Names("readdir", directory, Directory.GetDirectories);
+    public IReadOnlyList<string> ListDirectories(string directory) =>
+        Names("readdir", directory, Directory.GetDirectories);
 
     /// <inheritdoc/>
     public void SyncDirectory(string path) => NativeCalls.SyncDirectory(path);
@@ -61,7 +64,8 @@ public sealed class NativeFileSystem : IWalFileSystem
         NativeErrors.Run("statvfs", directory, static d => new DriveInfo(Path.GetFullPath(d)).AvailableFreeSpace);
 
     /// <inheritdoc/>
-    public IDisposable? TryLockDirectory(string directory) => NativeCalls.TryLock(Path.Combine(directory, LockFileName));
+    public IDisposable? TryLockDirectory(string directory) =>
+        NativeCalls.TryLock(Path.Combine(directory, LockFileName));
 
     private static string[] Names(string operation, string directory, Func<string, string[]> list)
     {

@@ -24,7 +24,9 @@ public sealed class WalIOException : IOException
     public int Errno { get; }
 }
 
-/// <summary>The disk is full. If the log throws this, nothing of the batch was written, and a later append tries again.</summary>
+/// <summary>
+/// The disk is full. If the log throws this, nothing of the batch was written, and a later append tries again.
+/// </summary>
 public sealed class DiskFullException : IOException
 {
     /// <summary>Names the file that could not grow.</summary>
@@ -36,7 +38,8 @@ public sealed class DiskFullException : IOException
 }
 
 /// <summary>
-/// A file is damaged in a way that no crash can cause. The replica may have lost acknowledged data, so it must not vote, and the other replicas restore it.
+/// A file is damaged in a way that no crash can cause. The replica may have lost acknowledged data, so it must not
+/// vote, and the other replicas restore it.
 /// </summary>
 public class WalCorruptionException : Exception
 {
@@ -60,21 +63,19 @@ public class WalCorruptionException : Exception
 }
 
 /// <summary>
-/// A newer program wrote the file in a format that this program cannot read. The replica is unusable for this program, but nothing is lost, and nothing may be
-/// deleted.
+/// A newer program wrote the file in a format that this program cannot read. The replica is unusable for this program,
+/// but nothing is lost, and nothing may be deleted.
 /// </summary>
 public sealed class UnknownFormatException : WalCorruptionException
 {
     /// <summary>Names the file and the version.</summary>
     public UnknownFormatException(string file, int version)
-        : base(file, 0, $"unknown format version {version}; a newer program wrote this file")
-    {
-    }
+        : base(file, 0, $"unknown format version {version}; a newer program wrote this file") { }
 }
 
 /// <summary>
-/// A write or sync has failed, which ends the log's service. It is unknown what the failed batch left on the disk. Repeating an fsync proves nothing, because
-/// the kernel may have dropped the dirty pages.
+/// A write or sync has failed, which ends the log's service. It is unknown what the failed batch left on the disk.
+/// Repeating an fsync proves nothing, because the kernel may have dropped the dirty pages.
 /// </summary>
 public sealed class WalBrokenException : Exception
 {
@@ -97,14 +98,15 @@ public sealed class LogTruncatedException : Exception
     public Lsn FirstLsn { get; }
 }
 
-/// <summary>The log's suffix was truncated, or a snapshot replaced the log, during a read or a checkpoint. What was read before is correct. Begin again.</summary>
+/// <summary>
+/// The log's suffix was truncated, or a snapshot replaced the log, during a read or a checkpoint. What was read before
+/// is correct. Begin again.
+/// </summary>
 public sealed class LogReplacedException : InvalidOperationException
 {
     /// <summary>Creates the exception.</summary>
     public LogReplacedException()
-        : base("the log was truncated or replaced by a snapshot during the operation; begin again")
-    {
-    }
+        : base("the log was truncated or replaced by a snapshot during the operation; begin again") { }
 }
 
 /// <summary>Another process uses the data directory.</summary>

@@ -4,14 +4,18 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>The hard state of one replica in two slot files, <c>hard-state-a</c> and <c>hard-state-b</c>.</summary>
-/// <remarks>Each write durably updates one slot and then the other. So a crash tears at most one slot, and the newest valid one is used. If the newest slot is
-/// damaged later, the other one has the same content, and no older promise returns. The second sync is affordable because writes are rare. After the first
-/// write both slots exist. From then on, two invalid slots or a missing one mean corruption. After a failed write the content of the disk is unknown, so the
-/// failure is final. Not thread-safe.</remarks>
+/// <remarks>
+/// Each write durably updates one slot and then the other. So a crash tears at most one slot, and the newest valid one
+/// is used. If the newest slot is damaged later, the other one has the same content, and no older promise returns. The
+/// second sync is affordable because writes are rare. After the first write both slots exist. From then on, two invalid
+/// slots or a missing one mean corruption. After a failed write the content of the disk is unknown, so the failure is
+/// final. Not thread-safe.
+/// </remarks>
 public sealed class HardStateFile
 {
     /// <summary>The maximum size of <see cref="HardState.Extension"/>.</summary>
-    public const int MaxExtensionBytes = HardStateSlot.Bytes - HardStateSlot.FixedBytes - HardStateSlot.MaxNameBytes - sizeof(uint);
+    public const int MaxExtensionBytes =
+        HardStateSlot.Bytes - HardStateSlot.FixedBytes - HardStateSlot.MaxNameBytes - sizeof(uint);
 
     private readonly IWalFileSystem _fileSystem;
     private readonly string _directory;
@@ -33,10 +37,12 @@ public sealed class HardStateFile
     public bool Repaired { get; private set; }
 
     /// <summary>
-    /// Reads both slots, and repairs one that a crash has torn. Both are durable when this returns, even if a failed sync had left them only in the system's
-    /// cache.
+    /// Reads both slots, and repairs one that a crash has torn. Both are durable when this returns, even if a failed
+    /// sync had left them only in the system's cache.
     /// </summary>
-    /// <exception cref="WalCorruptionException">Both slots exist and none is valid, or a slot belongs to another replica.</exception>
+    /// <exception cref="WalCorruptionException">
+    /// Both slots exist and none is valid, or a slot belongs to another replica.
+    /// </exception>
     /// <exception cref="WalIOException">A system call failed.</exception>
     public static HardStateFile Open(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
     {
@@ -47,8 +53,8 @@ public sealed class HardStateFile
     }
 
     /// <summary>
-    /// Returns the newest readable state without repairing anything; null if no slot of this replica is valid. The files may be in use, and the state may not
-    /// be durable yet.
+    /// Returns the newest readable state without repairing anything; null if no slot of this replica is valid. The
+    /// files may be in use, and the state may not be durable yet.
     /// </summary>
     /// <exception cref="WalIOException">A system call failed.</exception>
     public static HardState? Peek(IWalFileSystem fs, string directory, RangeId range, Guid incarnation)
@@ -57,26 +63,46 @@ public sealed class HardStateFile
         HardStateSlot? newest = null;
         foreach (var name in (ReadOnlySpan<string>)[WalFileNames.HardStateA, WalFileNames.HardStateB])
         {
-            if (ReadSlot(fs, Path.Combine(directory, name), out _) is { } slot && slot.Range == range && slot.Incarnation == incarnation && !(slot.Sequence <= newest?.Sequence))
+            if (
+                ReadSlot(fs, Path.Combine(directory, name), out _) is { } slot
+                && slot.Range == range
+                && slot.Incarnation == incarnation
+                && !(slot.Sequence <= newest?.Sequence)
+            )
                 newest = slot;
         }
 
         return newest?.State;
     }
 
-    /// <summary>The last written state; null before the first write. If the process crashed during a write, it is the old or the new state.</summary>
+    /// <summary>
+    /// The last written state; null before the first write. If the process crashed during a write, it is the old or the
+    /// new state.
+    /// </summary>
     public HardState? Read() => _current;
 
     /// <summary>Replaces the state. Durable when it returns.</summary>
     /// <exception cref="ArgumentException">The name or the extension is too long.</exception>
-    /// <exception cref="DiskFullException">There is no space for the slots. Only the first write can fail like this.</exception>
-    /// <exception cref="WalBrokenException">This write or an earlier one failed. After a restart, the file has either the old or the new state.</exception>
+    /// <exception cref="DiskFullException">
+    /// There is no space for the slots. Only the first write can fail like this.
+    /// </exception>
+    /// <exception cref="WalBrokenException">
+    /// This write or an earlier one failed. After a restart, the file has either the old or the new state.
+    /// </exception>
     public void Write(HardState state)
     {
         ArgumentNullException.ThrowIfNull(state);
-        if (Encoding.UTF8.GetByteCount(state.PromisedNode) > HardStateSlot.MaxNameBytes || state.Extension.Length > MaxExtensionBytes)
-            throw new ArgumentException($"the node name is limited to {HardStateSlot.MaxNameBytes} bytes, and the extension to {MaxExtensionBytes}", nameof(state));
-        if (_brokenBy is not null) throw new WalBrokenException(_brokenBy.Message, _brokenBy);
+        if (
+            Encoding.UTF8.GetByteCount(state.PromisedNode) > HardStateSlot.MaxNameBytes
+            || state.Extension.Length > MaxExtensionBytes
+        )
+            throw new ArgumentException(
+                $"the node name is limited to {HardStateSlot.MaxNameBytes} bytes, "
+                    + $"and the extension to {MaxExtensionBytes}",
+                nameof(state)
+            );
+        if (_brokenBy is not null)
+            throw new WalBrokenException(_brokenBy.Message, _brokenBy);
         state = state with { Extension = state.Extension.ToArray() };
         try
         {
@@ -98,7 +124,10 @@ public sealed class HardStateFile
         _sequence++;
     }
 
-    /// <summary>Reads a slot for the offline tools. Returns null without a problem if it is missing, and null with a problem if it is invalid.</summary>
+    /// <summary>
+    /// Reads a slot for the offline tools. Returns null without a problem if it is missing, and null with a problem if
+    /// it is invalid.
+    /// </summary>
     internal static HardStateSlot? ReadSlot(IWalFileSystem fileSystem, string path, out string problem)
     {
         problem = "";
@@ -115,29 +144,42 @@ public sealed class HardStateFile
 
     private void Load()
     {
-        var (pathA, pathB) = (Path.Combine(_directory, WalFileNames.HardStateA), Path.Combine(_directory, WalFileNames.HardStateB));
+        var (pathA, pathB) = (
+            Path.Combine(_directory, WalFileNames.HardStateA),
+            Path.Combine(_directory, WalFileNames.HardStateB)
+        );
         var (existsA, existsB) = (_fileSystem.FileExists(pathA), _fileSystem.FileExists(pathB));
-        if (!existsA && !existsB) return;
-        if (!existsA) throw new WalCorruptionException(pathA, 0, "the hard state is missing"); // the first write creates it before slot b
+        if (!existsA && !existsB)
+            return;
+        if (!existsA)
+            // The first write creates it before slot b.
+            throw new WalCorruptionException(pathA, 0, "the hard state is missing");
         SyncSlots(pathA, pathB);
         var a = ReadOwn(pathA, out var problemA);
         var b = ReadOwn(pathB, out var problemB);
         if (a is null && b is null)
         {
-            if (existsB) throw new WalCorruptionException(pathA, 0, $"both hard states are invalid: {problemA}; {problemB}");
+            if (existsB)
+                throw new WalCorruptionException(pathA, 0, $"both hard states are invalid: {problemA}; {problemB}");
             return; // a crash interrupted the very first write
         }
 
         var newest = b is null || a?.Sequence >= b.Value.Sequence ? a!.Value : b.Value;
-        if (!existsB && newest.Sequence > 1) throw new WalCorruptionException(pathB, 0, "the hard state is missing");
+        if (!existsB && newest.Sequence > 1)
+            throw new WalCorruptionException(pathB, 0, "the hard state is missing");
         (_current, _sequence) = (newest.State, newest.Sequence);
 
-        // After a failed sync, the previous process may have left these bytes only in the system's cache, from where they never reach the disk. Slot
-        // a is certainly durable only if slot b, which is written later, has the same content.
+        // After a failed sync, the previous process may have left these bytes only in the system's cache, from where
+        // they never reach the disk. Slot a is certainly durable only if slot b, which is written later, has the same
+        // content.
         Repaired = a?.Sequence != b?.Sequence;
-        if (existsB && b is null) WriteSlot(WalFileNames.HardStateB, newest.State, newest.Sequence); // first, because slot a is the only valid one, and a crash may tear the slot that is being written
-        if (Repaired) WriteSlot(WalFileNames.HardStateA, newest.State, newest.Sequence);
-        if (!existsB || b is not null) WriteSlot(WalFileNames.HardStateB, newest.State, newest.Sequence);
+        if (existsB && b is null)
+            // First, because slot a is the only valid one, and a crash may tear the slot that is being written.
+            WriteSlot(WalFileNames.HardStateB, newest.State, newest.Sequence);
+        if (Repaired)
+            WriteSlot(WalFileNames.HardStateA, newest.State, newest.Sequence);
+        if (!existsB || b is not null)
+            WriteSlot(WalFileNames.HardStateB, newest.State, newest.Sequence);
     }
 
     /// <summary>Syncs the slots, because a killed process may have left them only in the system's cache.</summary>
@@ -145,7 +187,8 @@ public sealed class HardStateFile
     {
         foreach (var path in paths)
         {
-            if (!_fileSystem.FileExists(path)) continue;
+            if (!_fileSystem.FileExists(path))
+                continue;
             using var file = _fileSystem.Open(path);
             file.Sync();
         }
@@ -156,9 +199,18 @@ public sealed class HardStateFile
     private HardStateSlot? ReadOwn(string path, out string problem)
     {
         var slot = ReadSlot(_fileSystem, path, out problem);
-        if (slot is null && _fileSystem.FileExists(path) && HardStateSlot.NewerVersionOf(ReadBytes(_fileSystem, path)) is { } newer) throw new UnknownFormatException(path, newer);
+        if (
+            slot is null
+            && _fileSystem.FileExists(path)
+            && HardStateSlot.NewerVersionOf(ReadBytes(_fileSystem, path)) is { } newer
+        )
+            throw new UnknownFormatException(path, newer);
         return slot is { } found && (found.Range != _range || found.Incarnation != _incarnation)
-            ? throw new WalCorruptionException(path, 0, $"the hard state belongs to range {found.Range}, incarnation {found.Incarnation}")
+            ? throw new WalCorruptionException(
+                path,
+                0,
+                $"the hard state belongs to range {found.Range}, incarnation {found.Incarnation}"
+            )
             : slot;
     }
 

@@ -58,17 +58,26 @@ internal readonly record struct HardStateSlot(RangeId Range, Guid Incarnation, u
         slot.Length == Bytes
         && slot[..Magic.Length].SequenceEqual(Magic)
         && BinaryPrimitives.ReadUInt32LittleEndian(slot[CrcOffset..]) == Crc32C.Compute(slot[..CrcOffset])
-        && BinaryPrimitives.ReadUInt16LittleEndian(slot[8..]) is var version and > Version ? version : null;
+        && BinaryPrimitives.ReadUInt16LittleEndian(slot[8..]) is var version and > Version
+            ? version
+            : null;
 
-    /// <summary>Reads a slot of any version up to the present one. Returns null and a reason if it is invalid.</summary>
+    /// <summary>
+    /// Reads a slot of any version up to the present one. Returns null and a reason if it is invalid.
+    /// </summary>
     public static HardStateSlot? TryDecode(ReadOnlySpan<byte> slot, out string problem)
     {
         problem = "";
-        if (slot.Length != Bytes) problem = $"the file does not have {Bytes} bytes";
-        else if (!slot[..Magic.Length].SequenceEqual(Magic)) problem = "not a hard state";
-        else if (BinaryPrimitives.ReadUInt32LittleEndian(slot[CrcOffset..]) != Crc32C.Compute(slot[..CrcOffset])) problem = "checksum does not match";
-        else if (BinaryPrimitives.ReadUInt16LittleEndian(slot[8..]) is var version && version != Version) problem = $"unknown format version {version}";
-        if (problem.Length > 0) return null;
+        if (slot.Length != Bytes)
+            problem = $"the file does not have {Bytes} bytes";
+        else if (!slot[..Magic.Length].SequenceEqual(Magic))
+            problem = "not a hard state";
+        else if (BinaryPrimitives.ReadUInt32LittleEndian(slot[CrcOffset..]) != Crc32C.Compute(slot[..CrcOffset]))
+            problem = "checksum does not match";
+        else if (BinaryPrimitives.ReadUInt16LittleEndian(slot[8..]) is var version && version != Version)
+            problem = $"unknown format version {version}";
+        if (problem.Length > 0)
+            return null;
         var nameBytes = BinaryPrimitives.ReadUInt16LittleEndian(slot[10..]);
         var extensionBytes = BinaryPrimitives.ReadUInt16LittleEndian(slot[12..]);
         if (FixedBytes + nameBytes + extensionBytes > CrcOffset)
@@ -82,11 +91,13 @@ internal readonly record struct HardStateSlot(RangeId Range, Guid Incarnation, u
             Encoding.UTF8.GetString(slot.Slice(FixedBytes, nameBytes)),
             new(slot[56..72], bigEndian: true),
             slot[14],
-            slot.Slice(FixedBytes + nameBytes, extensionBytes).ToArray());
+            slot.Slice(FixedBytes + nameBytes, extensionBytes).ToArray()
+        );
         return new(
             new(BinaryPrimitives.ReadInt64LittleEndian(slot[16..])),
             new(slot[24..40], bigEndian: true),
             BinaryPrimitives.ReadUInt64LittleEndian(slot[40..]),
-            state);
+            state
+        );
     }
 }

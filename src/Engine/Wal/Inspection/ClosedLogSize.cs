@@ -6,8 +6,9 @@ namespace GrainDb.Engine.Wal;
 public static class ClosedLogSize
 {
     /// <summary>
-    /// Estimates <see cref="WriteAheadLog.BytesToCopy"/>. A replica writes a checkpoint before it is unloaded, so mostly that is all. After a crash, the
-    /// segments that begin after the checkpoint count too. The rest of the segment in which the checkpoint ends is left out: only a scan could find it.
+    /// Estimates <see cref="WriteAheadLog.BytesToCopy"/>. A replica writes a checkpoint before it is unloaded, so
+    /// mostly that is all. After a crash, the segments that begin after the checkpoint count too. The rest of the
+    /// segment in which the checkpoint ends is left out: only a scan could find it.
     /// </summary>
     /// <param name="fs">The files.</param>
     /// <param name="directory">The replica's own directory.</param>
@@ -19,14 +20,20 @@ public static class ClosedLogSize
         var covered = Lsn.Zero;
         var checkpoint = names.FindLast(name => WalFileNames.TryParseCheckpoint(name, out covered));
         var later = names.Where(name => WalFileNames.TryParseSegment(name, out var first) && first > covered);
-        return later.Append(checkpoint).OfType<string>().Sum(name =>
-        {
-            using var file = fs.OpenRead(Path.Combine(directory, name));
-            return name == checkpoint ? file.Length : FilledBytes(file);
-        });
+        return later
+            .Append(checkpoint)
+            .OfType<string>()
+            .Sum(name =>
+            {
+                using var file = fs.OpenRead(Path.Combine(directory, name));
+                return name == checkpoint ? file.Length : FilledBytes(file);
+            });
     }
 
-    /// <summary>A segment is allocated before it is filled. Bisection finds where the zeros begin; long runs of zeros in values can mislead it.</summary>
+    /// <summary>
+    /// A segment is allocated before it is filled. Bisection finds where the zeros begin; long runs of zeros in values
+    /// can mislead it.
+    /// </summary>
     private static long FilledBytes(IWalFile segment)
     {
         Span<byte> block = stackalloc byte[512];
@@ -34,7 +41,9 @@ public static class ClosedLogSize
         while (empty - filled > block.Length)
         {
             var middle = (filled + empty) / 2;
-            (filled, empty) = block[..segment.Read(middle, block)].ContainsAnyExcept((byte)0) ? (middle, empty) : (filled, middle);
+            (filled, empty) = block[..segment.Read(middle, block)].ContainsAnyExcept((byte)0)
+                ? (middle, empty)
+                : (filled, middle);
         }
 
         return filled;

@@ -3,9 +3,10 @@ using System.Globalization;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Reads logs offline, for <c>graindb wal inspect</c> and <c>wal verify</c>. It accepts the directory of one replica, a node's data directory (and inspects all
-/// replicas under <c>ranges</c>), or a directory of such directories. It changes nothing and takes no lock. So for a running node it may report an append that
-/// has just begun. It never prints payloads.
+/// Reads logs offline, for <c>graindb wal inspect</c> and <c>wal verify</c>. It accepts the directory of one replica, a
+/// node's data directory (and inspects all replicas under <c>ranges</c>), or a directory of such directories. It
+/// changes nothing and takes no lock. So for a running node it may report an append that has just begun. It never
+/// prints payloads.
 /// </summary>
 public static class WalInspector
 {
@@ -16,11 +17,16 @@ public static class WalInspector
     {
         ArgumentNullException.ThrowIfNull(fs);
         ArgumentNullException.ThrowIfNull(output);
-        foreach (var replica in Replicas(fs, dir)) new ReplicaInspection(fs, replica, output, details: true).Run();
+        foreach (var replica in Replicas(fs, dir))
+            new ReplicaInspection(fs, replica, output, details: true).Run();
     }
 
-    /// <summary>Checks at least what a recovery checks, and prints one line for each replica and each problem.</summary>
-    /// <returns>The number of problems; 0 if every replica would start. Torn tails are printed, but do not count.</returns>
+    /// <summary>
+    /// Checks at least what a recovery checks, and prints one line for each replica and each problem.
+    /// </summary>
+    /// <returns>
+    /// The number of problems; 0 if every replica would start. Torn tails are printed, but do not count.
+    /// </returns>
     public static int Verify(IWalFileSystem fs, string dir, TextWriter output)
     {
         ArgumentNullException.ThrowIfNull(fs);
@@ -39,12 +45,16 @@ public static class WalInspector
 
     private static IEnumerable<string> Replicas(IWalFileSystem fs, string directory)
     {
-        if (!fs.DirectoryExists(directory)) throw new DirectoryNotFoundException($"{directory} does not exist");
+        if (!fs.DirectoryExists(directory))
+            throw new DirectoryNotFoundException($"{directory} does not exist");
         var ranges = Path.Combine(directory, RangesDirectory);
         if (!fs.DirectoryExists(ranges))
         {
             // A process with several nodes has one data directory for each node.
-            var nodes = fs.ListDirectories(directory).Select(name => Path.Combine(directory, name)).Where(node => fs.DirectoryExists(Path.Combine(node, RangesDirectory))).ToList();
+            var nodes = fs.ListDirectories(directory)
+                .Select(name => Path.Combine(directory, name))
+                .Where(node => fs.DirectoryExists(Path.Combine(node, RangesDirectory)))
+                .ToList();
             return nodes.Count == 0 ? [directory] : nodes.SelectMany(node => Replicas(fs, node));
         }
 

@@ -4,10 +4,13 @@ using System.Numerics;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// CRC-32C (Castagnoli polynomial, reflected, as in iSCSI RFC 3720 and ext4). Processors with a CRC instruction compute eight bytes at a time. The CRC of the
-/// ASCII digits 1 to 9 is 0xE3069283.
+/// CRC-32C (Castagnoli polynomial, reflected, as in iSCSI RFC 3720 and ext4). Processors with a CRC instruction compute
+/// eight bytes at a time. The CRC of the ASCII digits 1 to 9 is 0xE3069283.
 /// </summary>
-/// <remarks>A running value is the register before the final inversion. Begin with <see cref="Start"/> and end with <see cref="Finish"/>.</remarks>
+/// <remarks>
+/// A running value is the register before the final inversion. Begin with <see cref="Start"/> and end with
+/// <see cref="Finish"/>.
+/// </remarks>
 internal static class Crc32C
 {
     public const uint Start = uint.MaxValue;
@@ -20,7 +23,8 @@ internal static class Crc32C
             bytes = bytes[sizeof(ulong)..];
         }
 
-        foreach (var single in bytes) running = BitOperations.Crc32C(running, single);
+        foreach (var single in bytes)
+            running = BitOperations.Crc32C(running, single);
         return running;
     }
 

@@ -12,9 +12,9 @@ public delegate int WalPayloadWriter<in TState>(Span<byte> payload, TState state
     where TState : allows ref struct;
 
 /// <summary>
-/// Encoded records with consecutive LSNs, which one append makes durable together. They are encoded once, because the disk and the wire use the same bytes. The
-/// pooled buffer has space for the batch header, which only the disk has (docs/formats/wal.md), so that the log can write the batch without copying it.
-/// Reusable. Not thread-safe.
+/// Encoded records with consecutive LSNs, which one append makes durable together. They are encoded once, because the
+/// disk and the wire use the same bytes. The pooled buffer has space for the batch header, which only the disk has
+/// (docs/formats/wal.md), so that the log can write the batch without copying it. Reusable. Not thread-safe.
 /// </summary>
 public sealed class WalBatch : IDisposable
 {
@@ -56,7 +56,9 @@ public sealed class WalBatch : IDisposable
     internal int RecordBytes => _end - BatchFrame.Bytes;
 
     /// <summary>Adds a record.</summary>
-    /// <exception cref="ArgumentException">The LSN is not the next one, the epoch decreases, or the payload or the batch is too long.</exception>
+    /// <exception cref="ArgumentException">
+    /// The LSN is not the next one, the epoch decreases, or the payload or the batch is too long.
+    /// </exception>
     public void Add(byte type, byte flags, Epoch epoch, Lsn lsn, Timestamp timestamp, ReadOnlySpan<byte> payload) =>
         Add(type, flags, epoch, lsn, timestamp, payload.Length, payload, static (destination, source) =>
         {
@@ -65,30 +67,47 @@ public sealed class WalBatch : IDisposable
         });
 
     /// <summary>Adds a record whose payload is written in place.</summary>
-    /// <exception cref="ArgumentException">The LSN is not the next one, the epoch decreases, or the payload or the batch is too long.</exception>
+    /// <exception cref="ArgumentException">
+    /// The LSN is not the next one, the epoch decreases, or the payload or the batch is too long.
+    /// </exception>
     public void Add<TState>(
-        byte type, byte flags, Epoch epoch, Lsn lsn, Timestamp timestamp, int maxPayloadBytes, TState state, WalPayloadWriter<TState> write)
+        byte type,
+        byte flags,
+        Epoch epoch,
+        Lsn lsn,
+        Timestamp timestamp,
+        int maxPayloadBytes,
+        TState state,
+        WalPayloadWriter<TState> write
+    )
         where TState : allows ref struct
     {
         CheckNext(lsn, epoch);
         if ((uint)maxPayloadBytes > WalRecordCodec.MaxPayloadBytes)
-            throw new ArgumentException($"the payload's {maxPayloadBytes} bytes exceed the limit of {WalRecordCodec.MaxPayloadBytes}", nameof(maxPayloadBytes));
+            throw new ArgumentException(
+                $"the payload's {maxPayloadBytes} bytes exceed the limit of {WalRecordCodec.MaxPayloadBytes}",
+                nameof(maxPayloadBytes)
+            );
         Reserve(WalRecordCodec.EncodedBytes(maxPayloadBytes));
         var written = write(_buffer.AsSpan(_end + WalRecordCodec.HeaderBytes, maxPayloadBytes), state);
-        if ((uint)written > (uint)maxPayloadBytes) throw new ArgumentException("the writer returned more than maxPayloadBytes", nameof(write));
+        if ((uint)written > (uint)maxPayloadBytes)
+            throw new ArgumentException("the writer returned more than maxPayloadBytes", nameof(write));
         var encoded = WalRecordCodec.EncodedBytes(written);
         WalRecordCodec.Seal(_buffer.AsSpan(_end, encoded), written, type, flags, epoch, lsn, timestamp);
         Accept(encoded, lsn, epoch, timestamp);
     }
 
     /// <summary>Verifies and adds records that another replica has sent. On an exception it adds none.</summary>
-    /// <exception cref="ArgumentException">A record is damaged, its LSN is not the next one, or the batch would be too long.</exception>
+    /// <exception cref="ArgumentException">
+    /// A record is damaged, its LSN is not the next one, or the batch would be too long.
+    /// </exception>
     public void AddEncoded(ReadOnlySpan<byte> records)
     {
         var (lsn, epoch, empty) = (Last, LastEpoch, IsEmpty);
-        for (var rest = records; !rest.IsEmpty;)
+        for (var rest = records; !rest.IsEmpty; )
         {
-            if (!WalRecordCodec.TryVerify(rest, out var size, out var problem)) throw new ArgumentException(problem, nameof(records));
+            if (!WalRecordCodec.TryVerify(rest, out var size, out var problem))
+                throw new ArgumentException(problem, nameof(records));
             var (nextLsn, nextEpoch) = (WalRecordCodec.LsnOf(rest), WalRecordCodec.EpochOf(rest));
             Check(empty, lsn, epoch, nextLsn, nextEpoch);
             (lsn, epoch, empty) = (nextLsn, nextEpoch, false);
@@ -103,7 +122,7 @@ public sealed class WalBatch : IDisposable
     {
         Reserve(records.Length);
         records.CopyTo(_buffer.AsSpan(_end));
-        for (var rest = records; !rest.IsEmpty;)
+        for (var rest = records; !rest.IsEmpty; )
         {
             _ = WalRecordCodec.TryReadSize(rest, out var size);
             Accept(size, WalRecordCodec.LsnOf(rest), WalRecordCodec.EpochOf(rest), WalRecordCodec.TimestampOf(rest));
@@ -114,7 +133,8 @@ public sealed class WalBatch : IDisposable
     /// <summary>Removes the records and keeps the buffer.</summary>
     public void Clear()
     {
-        if (_buffer.Length > RetainedBytes) ReturnBuffer();
+        if (_buffer.Length > RetainedBytes)
+            ReturnBuffer();
         _end = BatchFrame.Bytes;
         (Count, First, Last) = (0, Lsn.Zero, Lsn.Zero);
         (FirstEpoch, LastEpoch, LargestTimestamp) = (Epoch.Zero, Epoch.Zero, Timestamp.Zero);
@@ -137,8 +157,10 @@ public sealed class WalBatch : IDisposable
 
     private static void Check(bool empty, Lsn last, Epoch lastEpoch, Lsn lsn, Epoch epoch)
     {
-        if (lsn == Lsn.Zero || (!empty && lsn != last.Next)) throw new ArgumentException($"LSN {lsn} does not follow {last}", nameof(lsn));
-        if (epoch < lastEpoch) throw new ArgumentException($"epoch {epoch} is below {lastEpoch}", nameof(epoch));
+        if (lsn == Lsn.Zero || (!empty && lsn != last.Next))
+            throw new ArgumentException($"LSN {lsn} does not follow {last}", nameof(lsn));
+        if (epoch < lastEpoch)
+            throw new ArgumentException($"epoch {epoch} is below {lastEpoch}", nameof(epoch));
     }
 
     private void CheckNext(Lsn lsn, Epoch epoch) => Check(IsEmpty, Last, LastEpoch, lsn, epoch);
@@ -147,12 +169,14 @@ public sealed class WalBatch : IDisposable
     {
         var buffer = _buffer;
         _buffer = [];
-        if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
+        if (buffer.Length > 0)
+            ArrayPool<byte>.Shared.Return(buffer);
     }
 
     private void Accept(int encodedBytes, Lsn lsn, Epoch epoch, Timestamp timestamp)
     {
-        if (IsEmpty) (First, FirstEpoch) = (lsn, epoch);
+        if (IsEmpty)
+            (First, FirstEpoch) = (lsn, epoch);
         (Last, LastEpoch) = (lsn, epoch);
         LargestTimestamp = Timestamp.Later(LargestTimestamp, timestamp);
         Count++;
@@ -161,12 +185,17 @@ public sealed class WalBatch : IDisposable
 
     private void Reserve(int bytes)
     {
-        if (bytes > MaxBytes - RecordBytes) throw new ArgumentException($"the batch would exceed {MaxBytes} bytes", nameof(bytes));
+        if (bytes > MaxBytes - RecordBytes)
+            throw new ArgumentException($"the batch would exceed {MaxBytes} bytes", nameof(bytes));
         var needed = _end + bytes;
-        if (needed <= _buffer.Length) return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(Math.Max(needed, InitialBytes), (int)Math.Min(_buffer.Length * 2L, MaxBytes)));
+        if (needed <= _buffer.Length)
+            return;
+        var larger = ArrayPool<byte>.Shared.Rent(
+            Math.Max(Math.Max(needed, InitialBytes), (int)Math.Min(_buffer.Length * 2L, MaxBytes))
+        );
         _buffer.AsSpan(0, Math.Min(_end, _buffer.Length)).CopyTo(larger);
-        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+        if (_buffer.Length > 0)
+            ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = larger;
     }
 }

@@ -10,4 +10,11 @@ namespace GrainDb.Engine.Wal;
 /// <param name="Lsn">The record's position.</param>
 /// <param name="Timestamp">The proposer's timestamp; zero if the type has none.</param>
 /// <param name="Payload">At most <see cref="WalRecordCodec.MaxPayloadBytes"/> bytes.</param>
-public readonly record struct WalRecord(byte Type, byte Flags, Epoch Epoch, Lsn Lsn, Timestamp Timestamp, ReadOnlyMemory<byte> Payload);
+public readonly record struct WalRecord(
+    byte Type,
+    byte Flags,
+    Epoch Epoch,
+    Lsn Lsn,
+    Timestamp Timestamp,
+    ReadOnlyMemory<byte> Payload
+);

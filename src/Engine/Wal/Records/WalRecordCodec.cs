@@ -40,7 +40,10 @@ public static class WalRecordCodec
     /// <summary>The encoded size of a record with a payload of this size, including padding.</summary>
     public static int EncodedBytes(int payloadLength) => Align(HeaderBytes + payloadLength);
 
-    /// <summary>Writes the header and the CRC around a payload that is already at <see cref="HeaderBytes"/> of <paramref name="record"/>.</summary>
+    /// <summary>
+    /// Writes the header and the CRC around a payload that is already at <see cref="HeaderBytes"/> of
+    /// <paramref name="record"/>.
+    /// </summary>
     /// <param name="record">The record's <see cref="EncodedBytes"/> bytes.</param>
     /// <param name="payloadLength">Bytes of the payload.</param>
     /// <param name="type">See <see cref="WalRecord"/>.</param>
@@ -48,7 +51,15 @@ public static class WalRecordCodec
     /// <param name="epoch">See <see cref="WalRecord"/>.</param>
     /// <param name="lsn">See <see cref="WalRecord"/>.</param>
     /// <param name="timestamp">See <see cref="WalRecord"/>.</param>
-    public static void Seal(Span<byte> record, int payloadLength, byte type, byte flags, Epoch epoch, Lsn lsn, Timestamp timestamp)
+    public static void Seal(
+        Span<byte> record,
+        int payloadLength,
+        byte type,
+        byte flags,
+        Epoch epoch,
+        Lsn lsn,
+        Timestamp timestamp
+    )
     {
         var length = HeaderBytes + payloadLength;
         BinaryPrimitives.WriteUInt32LittleEndian(record, (uint)length);
@@ -61,16 +72,24 @@ public static class WalRecordCodec
         BinaryPrimitives.WriteUInt32LittleEndian(record[CrcOffset..], Crc(record[..length]));
     }
 
-    /// <summary>Reads the record at the start of <paramref name="source"/>. The payload is a slice of it, not a copy.</summary>
+    /// <summary>
+    /// Reads the record at the start of <paramref name="source"/>. The payload is a slice of it, not a copy.
+    /// </summary>
     /// <param name="source">Bytes that begin with the record. More bytes may follow.</param>
     /// <param name="record">The record.</param>
     /// <param name="encodedBytes">The record's size, including padding.</param>
     /// <param name="problem">Why the bytes are not a valid record; empty if they are.</param>
     /// <returns>Whether the bytes begin with a complete and undamaged record.</returns>
-    public static bool TryDecode(ReadOnlyMemory<byte> source, out WalRecord record, out int encodedBytes, out string problem)
+    public static bool TryDecode(
+        ReadOnlyMemory<byte> source,
+        out WalRecord record,
+        out int encodedBytes,
+        out string problem
+    )
     {
         record = default;
-        if (!TryVerify(source.Span, out encodedBytes, out problem)) return false;
+        if (!TryVerify(source.Span, out encodedBytes, out problem))
+            return false;
         record = DecodeChecked(source, out _);
         return true;
     }
@@ -81,16 +100,27 @@ public static class WalRecordCodec
         var span = source.Span;
         var length = (int)BinaryPrimitives.ReadUInt32LittleEndian(span);
         encodedBytes = Align(length);
-        return new(span[TypeOffset], span[FlagsOffset], EpochOf(span), LsnOf(span), TimestampOf(span), source[HeaderBytes..length]);
+        return new(
+            span[TypeOffset],
+            span[FlagsOffset],
+            EpochOf(span),
+            LsnOf(span),
+            TimestampOf(span),
+            source[HeaderBytes..length]
+        );
     }
 
-    /// <summary>Returns the size that the record at the start of <paramref name="source"/> claims; false if it is invalid.</summary>
+    /// <summary>
+    /// Returns the size that the record at the start of <paramref name="source"/> claims; false if it is invalid.
+    /// </summary>
     internal static bool TryReadSize(ReadOnlySpan<byte> source, out int encodedBytes)
     {
         encodedBytes = 0;
-        if (source.Length < sizeof(uint)) return false;
+        if (source.Length < sizeof(uint))
+            return false;
         var length = BinaryPrimitives.ReadUInt32LittleEndian(source);
-        if (length is < HeaderBytes or > HeaderBytes + MaxPayloadBytes) return false;
+        if (length is < HeaderBytes or > HeaderBytes + MaxPayloadBytes)
+            return false;
         encodedBytes = Align((int)length);
         return true;
     }
@@ -111,7 +141,8 @@ public static class WalRecordCodec
         }
 
         var length = (int)BinaryPrimitives.ReadUInt32LittleEndian(source);
-        var sound = BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) == Crc(source[..length])
+        var sound =
+            BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) == Crc(source[..length])
             && !source[length..encodedBytes].ContainsAnyExcept((byte)0);
         problem = sound ? "" : "record checksum does not match";
         return sound;
@@ -119,11 +150,14 @@ public static class WalRecordCodec
 
     internal static byte TypeOf(ReadOnlySpan<byte> record) => record[TypeOffset];
 
-    internal static Epoch EpochOf(ReadOnlySpan<byte> record) => new(BinaryPrimitives.ReadUInt64LittleEndian(record[EpochOffset..]));
+    internal static Epoch EpochOf(ReadOnlySpan<byte> record) =>
+        new(BinaryPrimitives.ReadUInt64LittleEndian(record[EpochOffset..]));
 
-    internal static Lsn LsnOf(ReadOnlySpan<byte> record) => new(BinaryPrimitives.ReadUInt64LittleEndian(record[LsnOffset..]));
+    internal static Lsn LsnOf(ReadOnlySpan<byte> record) =>
+        new(BinaryPrimitives.ReadUInt64LittleEndian(record[LsnOffset..]));
 
-    internal static Timestamp TimestampOf(ReadOnlySpan<byte> record) => new(BinaryPrimitives.ReadUInt64LittleEndian(record[TimestampOffset..]));
+    internal static Timestamp TimestampOf(ReadOnlySpan<byte> record) =>
+        new(BinaryPrimitives.ReadUInt64LittleEndian(record[TimestampOffset..]));
 
     private static uint Crc(ReadOnlySpan<byte> record)
     {

@@ -25,10 +25,10 @@ internal enum BatchFrameKind : uint
 /// 16  u32  records      0 for Close and Seal
 /// 20  u32  bytes        of the records, padding included
 /// </code>
-/// The frame tells an unfinished append from lost data. The log writes a frame only after the previous frame is durable, so a
-/// crash never leaves a valid frame after a damaged one: a valid frame there proves that the disk lost acknowledged bytes.
-/// A valid record after damage proves nothing, because it may belong to the same unfinished append. The salt ties a frame to its
-/// segment, so that bytes of another log or of a user's value never pass for a frame.
+/// The frame tells an unfinished append from lost data. The log writes a frame only after the previous frame is
+/// durable, so a crash never leaves a valid frame after a damaged one: a valid frame there proves that the disk lost
+/// acknowledged bytes. A valid record after damage proves nothing, because it may belong to the same unfinished append.
+/// The salt ties a frame to its segment, so that bytes of another log or of a user's value never pass for a frame.
 /// </summary>
 internal readonly record struct BatchFrame(BatchFrameKind Kind, Lsn FirstLsn, int Records, int RecordBytes)
 {
@@ -48,13 +48,17 @@ internal readonly record struct BatchFrame(BatchFrameKind Kind, Lsn FirstLsn, in
     public static bool TryDecode(ReadOnlySpan<byte> source, ulong salt, out BatchFrame frame)
     {
         frame = default;
-        if (source.Length < Bytes) return false;
+        if (source.Length < Bytes)
+            return false;
         var kind = (BatchFrameKind)BinaryPrimitives.ReadUInt32LittleEndian(source);
-        if (kind is not (BatchFrameKind.Batch or BatchFrameKind.Close or BatchFrameKind.Seal)) return false;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc(source, salt)) return false;
+        if (kind is not (BatchFrameKind.Batch or BatchFrameKind.Close or BatchFrameKind.Seal))
+            return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Crc(source, salt))
+            return false;
         var records = BinaryPrimitives.ReadUInt32LittleEndian(source[16..]);
         var bytes = BinaryPrimitives.ReadUInt32LittleEndian(source[20..]);
-        if (bytes > WalBatch.MaxBytes || records > bytes || (kind == BatchFrameKind.Batch) != (records > 0)) return false;
+        if (bytes > WalBatch.MaxBytes || records > bytes || (kind == BatchFrameKind.Batch) != (records > 0))
+            return false;
         frame = new(kind, new(BinaryPrimitives.ReadUInt64LittleEndian(source[8..])), (int)records, (int)bytes);
         return true;
     }

@@ -25,7 +25,14 @@ internal static class IntentFile
 
     /// <summary>Writes the file. When this returns, the change is decided.</summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has happened.</exception>
-    public static void Write(IWalFileSystem fileSystem, string path, ReadOnlySpan<byte> magic, RangeId range, Guid incarnation, ulong argument)
+    public static void Write(
+        IWalFileSystem fileSystem,
+        string path,
+        ReadOnlySpan<byte> magic,
+        RangeId range,
+        Guid incarnation,
+        ulong argument
+    )
     {
         var bytes = new byte[Bytes];
         magic.CopyTo(bytes);
@@ -46,16 +53,27 @@ internal static class IntentFile
 
     /// <summary>Reads the argument.</summary>
     /// <exception cref="WalCorruptionException">The file is damaged or belongs to another replica.</exception>
-    public static ulong Read(IWalFileSystem fileSystem, string path, ReadOnlySpan<byte> magic, RangeId range, Guid incarnation)
+    public static ulong Read(
+        IWalFileSystem fileSystem,
+        string path,
+        ReadOnlySpan<byte> magic,
+        RangeId range,
+        Guid incarnation
+    )
     {
         var bytes = new byte[Bytes];
         using var file = fileSystem.OpenRead(path);
-        var sound = file.Length == Bytes && file.Read(0, bytes) == Bytes
+        var sound =
+            file.Length == Bytes
+            && file.Read(0, bytes) == Bytes
             && bytes.AsSpan(0, magic.Length).SequenceEqual(magic)
             && BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(8)) == Version
-            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(CrcOffset)) == Crc32C.Compute(bytes.AsSpan(0, CrcOffset))
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(CrcOffset))
+                == Crc32C.Compute(bytes.AsSpan(0, CrcOffset))
             && BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(16)) == range.Value
             && new Guid(bytes.AsSpan(24, 16), bigEndian: true) == incarnation;
-        return sound ? BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(40)) : throw new WalCorruptionException(path, 0, "the intent is damaged or belongs to another replica");
+        return sound
+            ? BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(40))
+            : throw new WalCorruptionException(path, 0, "the intent is damaged or belongs to another replica");
     }
 }

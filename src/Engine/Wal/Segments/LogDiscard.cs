@@ -3,12 +3,14 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Puts a damaged log aside, so that the next opening creates an empty one. The steps: (1) Durably write a mark. (2) Rename every file of the log and its
-/// checkpoints. If files of earlier damage already have these names, delete the files instead, because they contain only what was restored since; the mark
-/// records which of both. (3) The next opening durably creates the first segment, and (4) durably deletes the mark before the first append.
+/// Puts a damaged log aside, so that the next opening creates an empty one. The steps: (1) Durably write a mark. (2)
+/// Rename every file of the log and its checkpoints. If files of earlier damage already have these names, delete the
+/// files instead, because they contain only what was restored since; the mark records which of both. (3) The next
+/// opening durably creates the first segment, and (4) durably deletes the mark before the first append.
 /// <para>
-/// A crash before step 1 leaves the damaged log. While the mark exists, each opening repeats steps 2 to 4, so no file of the old log is ever read. The renamed
-/// files stay until <see cref="DropAside"/>, because they may hold the last copy of some data.
+/// A crash before step 1 leaves the damaged log. While the mark exists, each opening repeats steps 2 to 4, so no file
+/// of the old log is ever read. The renamed files stay until <see cref="DropAside"/>, because they may hold the last
+/// copy of some data.
 /// </para>
 /// </summary>
 internal static class LogDiscard
@@ -35,8 +37,13 @@ internal static class LogDiscard
     public static bool ContinuePending(SegmentFiles files, RangeId range, Guid incarnation)
     {
         var path = PathIn(files.Directory);
-        if (!files.FileSystem.FileExists(path)) return false;
-        RemoveAll(files.FileSystem, files.Directory, IntentFile.Read(files.FileSystem, path, Magic, range, incarnation));
+        if (!files.FileSystem.FileExists(path))
+            return false;
+        RemoveAll(
+            files.FileSystem,
+            files.Directory,
+            IntentFile.Read(files.FileSystem, path, Magic, range, incarnation)
+        );
         return true;
     }
 
@@ -48,12 +55,14 @@ internal static class LogDiscard
     }
 
     /// <summary>Whether files of a damaged log have been put aside.</summary>
-    public static bool HasAside(IWalFileSystem fileSystem, string directory) => fileSystem.ListFiles(directory).Any(WalFileNames.IsAside);
+    public static bool HasAside(IWalFileSystem fileSystem, string directory) =>
+        fileSystem.ListFiles(directory).Any(WalFileNames.IsAside);
 
     /// <summary>Deletes the files that were put aside, once the replica has all data again. Idempotent.</summary>
     public static void DropAside(IWalFileSystem fileSystem, string directory)
     {
-        foreach (var name in fileSystem.ListFiles(directory).Where(WalFileNames.IsAside)) fileSystem.Delete(Path.Combine(directory, name));
+        foreach (var name in fileSystem.ListFiles(directory).Where(WalFileNames.IsAside))
+            fileSystem.Delete(Path.Combine(directory, name));
         fileSystem.SyncDirectory(directory);
     }
 
@@ -62,8 +71,10 @@ internal static class LogDiscard
         foreach (var name in fileSystem.ListFiles(directory).Where(WalFileNames.IsPartOfLog))
         {
             var path = Path.Combine(directory, name);
-            if (argument == PutAside && !WalFileNames.IsTemporary(name)) fileSystem.Rename(path, Path.Combine(directory, WalFileNames.Aside(name)));
-            else fileSystem.Delete(path);
+            if (argument == PutAside && !WalFileNames.IsTemporary(name))
+                fileSystem.Rename(path, Path.Combine(directory, WalFileNames.Aside(name)));
+            else
+                fileSystem.Delete(path);
         }
 
         fileSystem.SyncDirectory(directory);

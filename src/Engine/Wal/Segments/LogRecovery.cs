@@ -5,11 +5,14 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>Repairs what a crash has left of a log, or reports corruption.</summary>
-/// <remarks>A crash can leave the following, which recovery repairs: temporary files; an unfinished suffix truncation, snapshot installation or discard, which
-/// it completes; an unfinished append at the end of the last segment, with its pages written in any order, which it removes because it was never acknowledged;
-/// a new, empty segment after one that is not sealed yet, which it seals. Everything else is corruption. The proof is the order of writes: a frame, a seal and
-/// the first frame of the next segment are each written only after everything before them is durable. So if one of them is valid after damaged bytes, those
-/// bytes had been durable.</remarks>
+/// <remarks>
+/// A crash can leave the following, which recovery repairs: temporary files; an unfinished suffix truncation, snapshot
+/// installation or discard, which it completes; an unfinished append at the end of the last segment, with its pages
+/// written in any order, which it removes because it was never acknowledged; a new, empty segment after one that is not
+/// sealed yet, which it seals. Everything else is corruption. The proof is the order of writes: a frame, a seal and the
+/// first frame of the next segment are each written only after everything before them is durable. So if one of them is
+/// valid after damaged bytes, those bytes had been durable.
+/// </remarks>
 internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarnation)
 {
     private readonly List<(string Name, SegmentScan Scan, long FileBytes)> _scans = [];
@@ -32,11 +35,13 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
 
     public bool ClosedCleanly { get; private set; }
 
-    /// <summary>Opens the log at the start: completes or removes interrupted changes, and reads the log or creates it.</summary>
+    /// <summary>
+    /// Opens the log at the start: completes or removes interrupted changes, and reads the log or creates it.
+    /// </summary>
     public void Open(long firstSegmentBytes)
     {
-        // A killed process may have left the names of new files, such as an intent, only in the system's cache. Make them durable before acting on
-        // them: otherwise a power loss could remove the cause and keep the effect.
+        // A killed process may have left the names of new files, such as an intent, only in the system's cache. Make
+        // them durable before acting on them: otherwise a power loss could remove the cause and keep the effect.
         files.FileSystem.SyncDirectory(files.Directory);
         RemoveTemporaryFiles();
         var discarded = LogDiscard.ContinuePending(files, range, incarnation);
@@ -49,10 +54,12 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
             return;
         }
 
-        if (!discarded) CheckNoOtherFiles();
+        if (!discarded)
+            CheckNoOtherFiles();
         DurableDirectory.SyncEntry(files.FileSystem, files.Directory);
         Segments.Add(files.Create(new(range, incarnation, new(1), Epoch.Zero, Timestamp.Zero), firstSegmentBytes, 0));
-        if (discarded) LogDiscard.End(files); // must happen before the first append, or the mark would discard it too
+        if (discarded)
+            LogDiscard.End(files); // must happen before the first append, or the mark would discard it too
         Created = true;
     }
 
@@ -65,10 +72,15 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
             CheckHeader(_scans.Count - 1);
         }
 
-        for (var i = 0; i < _scans.Count; i++) Segments.Add(ToSegment(i));
+        for (var i = 0; i < _scans.Count; i++)
+            Segments.Add(ToSegment(i));
         RewriteLastFrames();
         var last = _scans[^1].Scan;
-        (LastEpoch, LargestTimestamp, ClosedCleanly) = (last.LastEpoch, last.LargestTimestamp, last.Closed && TornBytes == 0);
+        (LastEpoch, LargestTimestamp, ClosedCleanly) = (
+            last.LastEpoch,
+            last.LargestTimestamp,
+            last.Closed && TornBytes == 0
+        );
         Records = _scans.Sum(s => s.Scan.Records);
     }
 
@@ -76,19 +88,27 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
     public static List<string> SegmentNames(IReadOnlyList<string> files) => // 20 digits: ordinal order is LSN order
         [.. files.Where(f => WalFileNames.TryParseSegment(f, out _)).Order(StringComparer.Ordinal)];
 
-    /// <summary>Returns the damage in a segment that no crash can explain; null if there is none. Also used by the offline tools.</summary>
+    /// <summary>
+    /// Returns the damage in a segment that no crash can explain; null if there is none. Also used by the offline
+    /// tools.
+    /// </summary>
     public static (long Offset, string Reason)? FindCorruption(SegmentScan scan, SegmentScan? next, bool nextIsLast)
     {
-        if (scan.IsCorrupt) return (scan.ProblemOffset!.Value, scan.Problem);
+        if (scan.IsCorrupt)
+            return (scan.ProblemOffset!.Value, scan.Problem);
         if (next is null)
         {
-            if (scan.Sealed) return (scan.End, "the segment is sealed, but the next segment is missing");
-            if (scan.LaterFrame is not { } later) return null;
+            if (scan.Sealed)
+                return (scan.End, "the segment is sealed, but the next segment is missing");
+            if (scan.LaterFrame is not { } later)
+                return null;
             return (scan.ProblemOffset ?? scan.End, $"{Describe(scan)}, but a later batch follows at offset {later}");
         }
 
-        if (scan.Sealed) return null;
-        if (nextIsLast && IsUntouched(next) && scan.LaterFrame is null && scan.TailBytes <= BatchFrame.Bytes) return null; // a crash interrupted the seal
+        if (scan.Sealed)
+            return null;
+        if (nextIsLast && IsUntouched(next) && scan.LaterFrame is null && scan.TailBytes <= BatchFrame.Bytes)
+            return null; // a crash interrupted the seal
         return (scan.ProblemOffset ?? scan.End, $"{Describe(scan)}, in a segment that is not the last one");
     }
 
@@ -102,7 +122,8 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
             : null;
     }
 
-    private static string Describe(SegmentScan scan) => scan.ProblemOffset is null ? "the records end here" : scan.Problem;
+    private static string Describe(SegmentScan scan) =>
+        scan.ProblemOffset is null ? "the records end here" : scan.Problem;
 
     private static bool IsUntouched(SegmentScan scan) => scan.End == SegmentHeader.Bytes && scan.TailBytes == 0;
 
@@ -111,7 +132,8 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         var (name, scan, fileBytes) = _scans[i];
         var path = Path.Combine(files.Directory, name);
         var next = i + 1 < _scans.Count ? _scans[i + 1].Scan : null;
-        if (FindCorruption(scan, next, i + 2 == _scans.Count) is { } corruption) throw new WalCorruptionException(path, corruption.Offset, corruption.Reason);
+        if (FindCorruption(scan, next, i + 2 == _scans.Count) is { } corruption)
+            throw new WalCorruptionException(path, corruption.Offset, corruption.Reason);
         if (next is not null && FindGap(scan, next.Header) is { } gap)
             throw new WalCorruptionException(Path.Combine(files.Directory, _scans[i + 1].Name), 0, gap);
 
@@ -123,7 +145,8 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         }
 
         var segment = new Segment(path, scan, fileBytes);
-        if (next is null || scan.Sealed) return segment;
+        if (next is null || scan.Sealed)
+            return segment;
         using var file = files.FileSystem.Open(path);
         SegmentFiles.WriteMark(file, segment, BatchFrameKind.Seal);
         segment.ExtendByMark();
@@ -131,9 +154,9 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
     }
 
     /// <summary>
-    /// Rewrites the last frame of the last two segments (of the second one, its seal) and syncs it, before the log relies on it. The bytes may be only in the
-    /// system's cache: the previous process may have been killed before its sync, or the sync failed, after which a new sync of the same pages succeeds without
-    /// writing them.
+    /// Rewrites the last frame of the last two segments (of the second one, its seal) and syncs it, before the log
+    /// relies on it. The bytes may be only in the system's cache: the previous process may have been killed before its
+    /// sync, or the sync failed, after which a new sync of the same pages succeeds without writing them.
     /// </summary>
     private void RewriteLastFrames()
     {
@@ -141,7 +164,12 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         {
             using var file = files.FileSystem.Open(Path.Combine(files.Directory, name));
             var frame = new byte[scan.End - scan.LastFrame];
-            if (file.Read(scan.LastFrame, frame) != frame.Length) throw new WalCorruptionException(file.Path, scan.LastFrame, "the file was truncated while it was being read");
+            if (file.Read(scan.LastFrame, frame) != frame.Length)
+                throw new WalCorruptionException(
+                    file.Path,
+                    scan.LastFrame,
+                    "the file was truncated while it was being read"
+                );
             file.Write(scan.LastFrame, frame);
             file.Sync();
         }
@@ -153,12 +181,18 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         SegmentFiles.CheckOwner(Path.Combine(files.Directory, name), scan.Header, range, incarnation);
     }
 
-    /// <summary>A replica's log is created before its other files. So a directory that has other files and no log has lost it.</summary>
+    /// <summary>
+    /// A replica's log is created before its other files. So a directory that has other files and no log has lost it.
+    /// </summary>
     private void CheckNoOtherFiles()
     {
-        var other = files.FileSystem.ListFiles(files.Directory)
-            .FirstOrDefault(f => f is WalFileNames.HardStateA or WalFileNames.HardStateB || WalFileNames.TryParseCheckpoint(f, out _));
-        if (other is not null) throw new WalCorruptionException(files.Directory, 0, $"{other} exists, but no log segment");
+        var other = files
+            .FileSystem.ListFiles(files.Directory)
+            .FirstOrDefault(f =>
+                f is WalFileNames.HardStateA or WalFileNames.HardStateB || WalFileNames.TryParseCheckpoint(f, out _)
+            );
+        if (other is not null)
+            throw new WalCorruptionException(files.Directory, 0, $"{other} exists, but no log segment");
     }
 
     private void RemoveTemporaryFiles()

@@ -15,15 +15,19 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     public string Directory => directory;
 
     /// <summary>
-    /// Creates a segment under a temporary name, and renames it once its header and allocation are durable. If the disk has too little space, it tries smaller
-    /// sizes, down to the needed one.
+    /// Creates a segment under a temporary name, and renames it once its header and allocation are durable. If the disk
+    /// has too little space, it tries smaller sizes, down to the needed one.
     /// </summary>
-    /// <exception cref="DiskFullException">There is no space for <paramref name="neededBytes"/>, and nothing has changed.</exception>
-    public Segment Create(SegmentHeader header, long wantedBytes, long neededBytes) => Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes);
+    /// <exception cref="DiskFullException">
+    /// There is no space for <paramref name="neededBytes"/>, and nothing has changed.
+    /// </exception>
+    public Segment Create(SegmentHeader header, long wantedBytes, long neededBytes) =>
+        Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes);
 
     /// <summary>Creates the smallest possible segment, and may use half of the reserved space.</summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
-    public Segment CreateFromReserve(SegmentHeader header, long neededBytes) => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes / 2);
+    public Segment CreateFromReserve(SegmentHeader header, long neededBytes) =>
+        Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes / 2);
 
     private Segment Create(SegmentHeader header, long wantedBytes, long neededBytes, long reserve)
     {
@@ -33,14 +37,22 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         return segment;
     }
 
-    /// <summary>Creates an empty segment for a snapshot installation, which renames it later. The content is durable, the name is not.</summary>
+    /// <summary>
+    /// Creates an empty segment for a snapshot installation, which renames it later. The content is durable, the name
+    /// is not.
+    /// </summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
-    public Segment CreateForInstall(SegmentHeader header, long wantedBytes) => Create(header, wantedBytes, neededBytes: 0, options.ReservedFreeBytes, SnapshotSwitch.SegmentIn(directory));
+    public Segment CreateForInstall(SegmentHeader header, long wantedBytes) =>
+        Create(header, wantedBytes, neededBytes: 0, options.ReservedFreeBytes, SnapshotSwitch.SegmentIn(directory));
 
     private Segment Create(SegmentHeader header, long wantedBytes, long neededBytes, long reserve, string temporary)
     {
         var smallest = RoundUp(SegmentHeader.Bytes + neededBytes + Segment.MarkBytes);
-        for (var capacity = Math.Max(RoundUp(wantedBytes), smallest); ; capacity = Math.Max(RoundUp(capacity / 2), smallest))
+        for (
+            var capacity = Math.Max(RoundUp(wantedBytes), smallest);
+            ;
+            capacity = Math.Max(RoundUp(capacity / 2), smallest)
+        )
         {
             try
             {
@@ -54,7 +66,9 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     }
 
     /// <summary>Removes everything after the last valid frame, so that the space reads as zeros again.</summary>
-    /// <returns>The remaining capacity. It is smaller if the disk is full; the next append then begins a new segment.</returns>
+    /// <returns>
+    /// The remaining capacity. It is smaller if the disk is full; the next append then begins a new segment.
+    /// </returns>
     public long CutTail(string path, long end, long capacity)
     {
         using var file = fileSystem.Open(path);
@@ -81,22 +95,33 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         file.SyncData();
     }
 
-    /// <summary>Reads a whole segment into a pooled buffer, checks its header, and passes both to <paramref name="use"/>.</summary>
+    /// <summary>
+    /// Reads a whole segment into a pooled buffer, checks its header, and passes both to <paramref name="use"/>.
+    /// </summary>
     /// <exception cref="WalCorruptionException">The header is invalid.</exception>
     public T Read<T>(string name, Func<ReadOnlyMemory<byte>, SegmentHeader, T> use)
     {
         var path = Path.Combine(directory, name);
         using var file = fileSystem.OpenRead(path);
         var length = file.Length;
-        if (length > MaxSegmentFileBytes) throw new WalCorruptionException(path, 0, $"the file has {length} bytes, more than the largest segment");
+        if (length > MaxSegmentFileBytes)
+            throw new WalCorruptionException(path, 0, $"the file has {length} bytes, more than the largest segment");
         var buffer = ArrayPool<byte>.Shared.Rent((int)length);
         try
         {
             var bytes = buffer.AsMemory(0, (int)length);
-            if (file.Read(0, bytes.Span) != length) throw new WalCorruptionException(path, 0, "the file was truncated while it was being read");
-            if (SegmentHeader.NewerVersionOf(bytes.Span) is { } newer) throw new UnknownFormatException(path, newer);
-            if (!SegmentHeader.TryDecode(bytes.Span, out var header, out var problem)) throw new WalCorruptionException(path, 0, problem);
-            if (WalFileNames.Segment(header.FirstLsn) != name) throw new WalCorruptionException(path, 0, $"the first LSN in the header, {header.FirstLsn}, differs from the file name");
+            if (file.Read(0, bytes.Span) != length)
+                throw new WalCorruptionException(path, 0, "the file was truncated while it was being read");
+            if (SegmentHeader.NewerVersionOf(bytes.Span) is { } newer)
+                throw new UnknownFormatException(path, newer);
+            if (!SegmentHeader.TryDecode(bytes.Span, out var header, out var problem))
+                throw new WalCorruptionException(path, 0, problem);
+            if (WalFileNames.Segment(header.FirstLsn) != name)
+                throw new WalCorruptionException(
+                    path,
+                    0,
+                    $"the first LSN in the header, {header.FirstLsn}, differs from the file name"
+                );
             return use(bytes, header);
         }
         finally
@@ -107,9 +132,14 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
 
     public static void CheckOwner(string path, SegmentHeader header, RangeId range, Guid incarnation)
     {
-        if (header.Range != range) throw new WalCorruptionException(path, 0, $"the segment belongs to range {header.Range}, not {range}");
+        if (header.Range != range)
+            throw new WalCorruptionException(path, 0, $"the segment belongs to range {header.Range}, not {range}");
         if (header.Incarnation != incarnation)
-            throw new WalCorruptionException(path, 0, $"the segment belongs to incarnation {header.Incarnation}, not {incarnation}");
+            throw new WalCorruptionException(
+                path,
+                0,
+                $"the segment belongs to incarnation {header.Incarnation}, not {incarnation}"
+            );
     }
 
     private string PathOf(SegmentHeader header) => Path.Combine(directory, WalFileNames.Segment(header.FirstLsn));

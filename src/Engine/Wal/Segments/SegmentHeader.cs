@@ -21,10 +21,16 @@ namespace GrainDb.Engine.Wal;
 /// 64  u32  0
 /// 68  u32  crc32c over bytes 0 to 67
 /// </code>
-/// The log writes and syncs the header under a temporary name and then renames the file, so a crash never leaves a bad header.
+/// The log writes and syncs the header under a temporary name and then renames the file, so a crash never leaves a bad
+/// header.
 /// </summary>
 internal readonly record struct SegmentHeader(
-    RangeId Range, Guid Incarnation, Lsn FirstLsn, Epoch PreviousEpoch, Timestamp PreviousTimestamp)
+    RangeId Range,
+    Guid Incarnation,
+    Lsn FirstLsn,
+    Epoch PreviousEpoch,
+    Timestamp PreviousTimestamp
+)
 {
     public const int Bytes = 72;
     public const ushort Version = 1;
@@ -33,7 +39,9 @@ internal readonly record struct SegmentHeader(
 
     private static ReadOnlySpan<byte> Magic => "GRDBWAL\n"u8;
 
-    /// <summary>Distinguishes this segment's frames from those of other segments; see <see cref="BatchFrame"/>.</summary>
+    /// <summary>
+    /// Distinguishes this segment's frames from those of other segments; see <see cref="BatchFrame"/>.
+    /// </summary>
     public ulong Salt()
     {
         Span<byte> bytes = stackalloc byte[Bytes];
@@ -60,24 +68,32 @@ internal readonly record struct SegmentHeader(
         source.Length >= Bytes
         && source[..Magic.Length].SequenceEqual(Magic)
         && BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) == Crc32C.Compute(source[..CrcOffset])
-        && BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is var version and > Version ? version : null;
+        && BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is var version and > Version
+            ? version
+            : null;
 
     /// <summary>Reads a header of any version up to the present one.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> source, out SegmentHeader header, out string problem)
     {
         header = default;
         problem = "";
-        if (source.Length < Bytes) problem = "the file is shorter than a segment header";
-        else if (!source[..Magic.Length].SequenceEqual(Magic)) problem = "not a log segment";
-        else if (BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) != Crc32C.Compute(source[..CrcOffset])) problem = "segment header checksum does not match";
-        else if (BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is var version && version != Version) problem = $"unknown segment format version {version}";
-        if (problem.Length > 0) return false;
+        if (source.Length < Bytes)
+            problem = "the file is shorter than a segment header";
+        else if (!source[..Magic.Length].SequenceEqual(Magic))
+            problem = "not a log segment";
+        else if (BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) != Crc32C.Compute(source[..CrcOffset]))
+            problem = "segment header checksum does not match";
+        else if (BinaryPrimitives.ReadUInt16LittleEndian(source[8..]) is var version && version != Version)
+            problem = $"unknown segment format version {version}";
+        if (problem.Length > 0)
+            return false;
         header = new(
             new(BinaryPrimitives.ReadInt64LittleEndian(source[16..])),
             new(source[24..40], bigEndian: true),
             new(BinaryPrimitives.ReadUInt64LittleEndian(source[40..])),
             new(BinaryPrimitives.ReadUInt64LittleEndian(source[48..])),
-            new(BinaryPrimitives.ReadUInt64LittleEndian(source[56..])));
+            new(BinaryPrimitives.ReadUInt64LittleEndian(source[56..]))
+        );
         return true;
     }
 }

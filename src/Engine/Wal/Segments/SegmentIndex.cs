@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Positions of some frames in a segment, one every <see cref="SpacingBytes"/>, so that a reader need not begin at the segment's start. Not thread-safe; the
-/// log guards it.
+/// Positions of some frames in a segment, one every <see cref="SpacingBytes"/>, so that a reader need not begin at the
+/// segment's start. Not thread-safe; the log guards it.
 /// </summary>
 internal sealed class SegmentIndex
 {
@@ -14,7 +14,8 @@ internal sealed class SegmentIndex
 
     public void Add(Lsn firstLsn, long offset)
     {
-        if (_entries.Count == 0 || offset - _entries[^1].Offset >= SpacingBytes) _entries.Add((firstLsn, offset));
+        if (_entries.Count == 0 || offset - _entries[^1].Offset >= SpacingBytes)
+            _entries.Add((firstLsn, offset));
     }
 
     /// <summary>Returns the offset of a frame at or before the one with <paramref name="lsn"/>.</summary>
@@ -24,8 +25,10 @@ internal sealed class SegmentIndex
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (_entries[middle].First <= lsn) low = middle + 1;
-            else high = middle;
+            if (_entries[middle].First <= lsn)
+                low = middle + 1;
+            else
+                high = middle;
         }
 
         return low == 0 ? SegmentHeader.Bytes : _entries[low - 1].Offset;

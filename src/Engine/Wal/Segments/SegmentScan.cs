@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Reads a whole segment, and finds how far it is valid and what follows. This is the pure part of recovery, also used by the offline tools.
-/// <see cref="LogRecovery"/> decides whether damage is a torn tail or corruption, because that depends on the segment's place in the log.
+/// Reads a whole segment, and finds how far it is valid and what follows. This is the pure part of recovery, also used
+/// by the offline tools. <see cref="LogRecovery"/> decides whether damage is a torn tail or corruption, because that
+/// depends on the segment's place in the log.
 /// </summary>
 internal sealed class SegmentScan
 {
@@ -47,7 +48,9 @@ internal sealed class SegmentScan
     /// <summary>Positions inside the segment for readers.</summary>
     public SegmentIndex Index { get; }
 
-    /// <summary>Offset of the damage that ended the reading; null if it ended at zeros or at the end of the file.</summary>
+    /// <summary>
+    /// Offset of the damage that ended the reading; null if it ended at zeros or at the end of the file.
+    /// </summary>
     public int? ProblemOffset { get; private set; }
 
     /// <summary>The damage; empty if there is none.</summary>
@@ -56,7 +59,9 @@ internal sealed class SegmentScan
     /// <summary>Offset after the last byte that is not zero, at least <see cref="End"/>.</summary>
     public int DataEnd { get; private set; }
 
-    /// <summary>Whether no crash can explain the damage: a valid frame is out of order or longer than the file.</summary>
+    /// <summary>
+    /// Whether no crash can explain the damage: a valid frame is out of order or longer than the file.
+    /// </summary>
     public bool IsCorrupt { get; private set; }
 
     /// <summary>Offset of a valid frame with later records after <see cref="End"/>, which proves corruption.</summary>
@@ -70,23 +75,31 @@ internal sealed class SegmentScan
         var scan = new SegmentScan(header);
         var searchFrom = scan.ReadFrames(bytes.Span, header.Salt());
         scan.DataEnd = Math.Max(scan.End, bytes.Span.LastIndexOfAnyExcept((byte)0) + 1);
-        if (!scan.Sealed) scan.LaterFrame = FindFrame(bytes.Span, searchFrom, scan.DataEnd, header.Salt(), scan.LastLsn.Next);
+        if (!scan.Sealed)
+            scan.LaterFrame = FindFrame(bytes.Span, searchFrom, scan.DataEnd, header.Salt(), scan.LastLsn.Next);
         return scan;
     }
 
-    /// <summary>Reads frames up to the first invalid one. Returns the offset at which the search for later frames begins.</summary>
+    /// <summary>
+    /// Reads frames up to the first invalid one. Returns the offset at which the search for later frames begins.
+    /// </summary>
     private int ReadFrames(ReadOnlySpan<byte> bytes, ulong salt)
     {
         while (!Sealed)
         {
             var rest = bytes[End..];
-            if (rest.Length < BatchFrame.Bytes || !rest[..BatchFrame.Bytes].ContainsAnyExcept((byte)0)) break;
-            if (!BatchFrame.TryDecode(rest, salt, out var frame)) return Damaged(End, "batch header is damaged", End + WalRecordCodec.Alignment);
+            if (rest.Length < BatchFrame.Bytes || !rest[..BatchFrame.Bytes].ContainsAnyExcept((byte)0))
+                break;
+            if (!BatchFrame.TryDecode(rest, salt, out var frame))
+                return Damaged(End, "batch header is damaged", End + WalRecordCodec.Alignment);
             IsCorrupt = frame.FirstLsn != LastLsn.Next || frame.RecordBytes > rest.Length - BatchFrame.Bytes;
-            if (frame.FirstLsn != LastLsn.Next) return Damaged(End, $"the batch begins at LSN {frame.FirstLsn} instead of {LastLsn.Next}", End);
-            if (IsCorrupt) return Damaged(End, "the batch is longer than the segment", End);
+            if (frame.FirstLsn != LastLsn.Next)
+                return Damaged(End, $"the batch begins at LSN {frame.FirstLsn} instead of {LastLsn.Next}", End);
+            if (IsCorrupt)
+                return Damaged(End, "the batch is longer than the segment", End);
             var batchEnd = End + BatchFrame.Bytes + frame.RecordBytes;
-            if (!ReadRecords(bytes[..batchEnd], frame)) return batchEnd;
+            if (!ReadRecords(bytes[..batchEnd], frame))
+                return batchEnd;
             Index.Add(frame.FirstLsn, End);
             LastFrame = End;
             End = batchEnd;
@@ -105,19 +118,27 @@ internal sealed class SegmentScan
         for (var i = 0; i < frame.Records; i++)
         {
             var record = bytes[offset..];
-            if (!WalRecordCodec.TryVerify(record, out var size, out var problem)) return Bad(offset, problem);
-            if (WalRecordCodec.LsnOf(record) != lsn.Next) return Bad(offset, $"the record has LSN {WalRecordCodec.LsnOf(record)} instead of {lsn.Next}");
-            if (WalRecordCodec.EpochOf(record) < epoch) return Bad(offset, $"the record's epoch {WalRecordCodec.EpochOf(record)} is below the previous one, {epoch}");
+            if (!WalRecordCodec.TryVerify(record, out var size, out var problem))
+                return Bad(offset, problem);
+            if (WalRecordCodec.LsnOf(record) != lsn.Next)
+                return Bad(offset, $"the record has LSN {WalRecordCodec.LsnOf(record)} instead of {lsn.Next}");
+            if (WalRecordCodec.EpochOf(record) < epoch)
+                return Bad(
+                    offset,
+                    $"the record's epoch {WalRecordCodec.EpochOf(record)} is below the previous one, {epoch}"
+                );
             lsn = lsn.Next;
             epoch = WalRecordCodec.EpochOf(record);
             timestamp = Timestamp.Later(timestamp, WalRecordCodec.TimestampOf(record));
             offset += size;
         }
 
-        if (offset != bytes.Length) return Bad(offset, "the records end before their batch");
+        if (offset != bytes.Length)
+            return Bad(offset, "the records end before their batch");
         (LastLsn, LastEpoch, LargestTimestamp) = (lsn, epoch, timestamp);
         Records += frame.Records;
-        if (frame.Kind == BatchFrameKind.Batch) Batches++;
+        if (frame.Kind == BatchFrameKind.Batch)
+            Batches++;
         return true;
     }
 
@@ -139,9 +160,13 @@ internal sealed class SegmentScan
         for (var offset = from; offset < end; offset += WalRecordCodec.Alignment)
         {
             // Compute the checksum only if there is a marker.
-            if ((BatchFrameKind)BinaryPrimitives.ReadUInt32LittleEndian(bytes[offset..])
-                is not (BatchFrameKind.Batch or BatchFrameKind.Close or BatchFrameKind.Seal)) continue;
-            if (BatchFrame.TryDecode(bytes[offset..], salt, out var frame) && frame.FirstLsn >= atLeast) return offset;
+            if (
+                (BatchFrameKind)BinaryPrimitives.ReadUInt32LittleEndian(bytes[offset..])
+                is not (BatchFrameKind.Batch or BatchFrameKind.Close or BatchFrameKind.Seal)
+            )
+                continue;
+            if (BatchFrame.TryDecode(bytes[offset..], salt, out var frame) && frame.FirstLsn >= atLeast)
+                return offset;
         }
 
         return null;

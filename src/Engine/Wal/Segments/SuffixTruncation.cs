@@ -4,12 +4,15 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Atomically removes the records from one LSN on. The steps: (1) Durably write an intent file with the LSN. (2) Delete later segments. (3) Replace the last
-/// remaining segment by a copy that ends before the LSN and has no seal. (4) Delete the intent. After a crash before step 1 the log is unchanged. After step 1,
-/// recovery repeats steps 2 to 4, which are idempotent.
+/// Atomically removes the records from one LSN on. The steps: (1) Durably write an intent file with the LSN. (2) Delete
+/// later segments. (3) Replace the last remaining segment by a copy that ends before the LSN and has no seal. (4)
+/// Delete the intent. After a crash before step 1 the log is unchanged. After step 1, recovery repeats steps 2 to 4,
+/// which are idempotent.
 /// </summary>
-/// <remarks>Segments are not truncated in place. A shorter batch needs a new header, and if a crash tore that header, the batch's acknowledged records would be
-/// lost.</remarks>
+/// <remarks>
+/// Segments are not truncated in place. A shorter batch needs a new header, and if a crash tore that header, the
+/// batch's acknowledged records would be lost.
+/// </remarks>
 internal static class SuffixTruncation
 {
     private static ReadOnlySpan<byte> Magic => "GRDBCUT\n"u8;
@@ -25,7 +28,8 @@ internal static class SuffixTruncation
     public static void CompletePending(SegmentFiles files, RangeId range, Guid incarnation)
     {
         var path = PathIn(files.Directory);
-        if (!files.FileSystem.FileExists(path)) return;
+        if (!files.FileSystem.FileExists(path))
+            return;
         var from = new Lsn(IntentFile.Read(files.FileSystem, path, Magic, range, incarnation));
         Complete(files, from);
     }
@@ -40,7 +44,12 @@ internal static class SuffixTruncation
             names.RemoveAt(names.Count - 1);
         }
 
-        if (names.Count == 0) throw new WalCorruptionException(files.Directory, 0, "a suffix truncation is pending, but there is no log segment");
+        if (names.Count == 0)
+            throw new WalCorruptionException(
+                files.Directory,
+                0,
+                "a suffix truncation is pending, but there is no log segment"
+            );
         Shorten(files, names[^1], from);
         Delete(files, WalFileNames.SuffixTruncation);
     }
@@ -72,30 +81,38 @@ internal static class SuffixTruncation
     private static byte[] Shortened(string path, ReadOnlyMemory<byte> bytes, SegmentHeader header, Lsn from)
     {
         var scan = SegmentScan.Run(bytes, header);
-        if (scan.LastLsn.Next < from && scan.ProblemOffset is { } offset) throw new WalCorruptionException(path, offset, scan.Problem);
+        if (scan.LastLsn.Next < from && scan.ProblemOffset is { } offset)
+            throw new WalCorruptionException(path, offset, scan.Problem);
         using var output = new MemoryStream();
         using var batch = new WalBatch();
         output.Write(bytes.Span[..SegmentHeader.Bytes]);
-        for (var position = SegmentHeader.Bytes; position < scan.End;)
+        for (var position = SegmentHeader.Bytes; position < scan.End; )
         {
-            if (!BatchFrame.TryDecode(bytes.Span[position..], header.Salt(), out var frame)) throw new WalCorruptionException(path, position, "batch header is damaged");
+            if (!BatchFrame.TryDecode(bytes.Span[position..], header.Salt(), out var frame))
+                throw new WalCorruptionException(path, position, "batch header is damaged");
             position += BatchFrame.Bytes;
             batch.Clear();
-            for (var rest = bytes.Slice(position, frame.RecordBytes).Span; !rest.IsEmpty && WalRecordCodec.LsnOf(rest) < from;)
+            for (
+                var rest = bytes.Slice(position, frame.RecordBytes).Span;
+                !rest.IsEmpty && WalRecordCodec.LsnOf(rest) < from;
+
+            )
             {
                 _ = WalRecordCodec.TryReadSize(rest, out var size);
                 batch.AddEncoded(rest[..size]);
                 rest = rest[size..];
             }
 
-            if (!batch.IsEmpty) output.Write(batch.Framed(header.Salt()));
+            if (!batch.IsEmpty)
+                output.Write(batch.Framed(header.Salt()));
             position += frame.RecordBytes;
         }
 
         return output.ToArray();
     }
 
-    private static Lsn FirstLsn(string name) => WalFileNames.TryParseSegment(name, out var lsn) ? lsn : throw new ArgumentException(name, nameof(name));
+    private static Lsn FirstLsn(string name) =>
+        WalFileNames.TryParseSegment(name, out var lsn) ? lsn : throw new ArgumentException(name, nameof(name));
 
     private static void Delete(SegmentFiles files, string name)
     {

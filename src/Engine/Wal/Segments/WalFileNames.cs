@@ -3,7 +3,9 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;
 
-/// <summary>The file names in a replica's directory. Recovery deletes files whose names end in <see cref="TemporarySuffix"/>.</summary>
+/// <summary>
+/// The file names in a replica's directory. Recovery deletes files whose names end in <see cref="TemporarySuffix"/>.
+/// </summary>
 internal static class WalFileNames
 {
     public const string TemporarySuffix = ".tmp";
@@ -21,23 +23,38 @@ internal static class WalFileNames
     private const string CheckpointSuffix = ".ckpt";
     private const int Digits = 20;
 
-    public static string Segment(Lsn firstLsn) => SegmentPrefix + firstLsn.Value.ToString("D20", CultureInfo.InvariantCulture) + SegmentSuffix;
+    public static string Segment(Lsn firstLsn) =>
+        SegmentPrefix + firstLsn.Value.ToString("D20", CultureInfo.InvariantCulture) + SegmentSuffix;
 
-    public static string Checkpoint(Lsn lsn) => CheckpointPrefix + lsn.Value.ToString("D20", CultureInfo.InvariantCulture) + CheckpointSuffix;
+    public static string Checkpoint(Lsn lsn) =>
+        CheckpointPrefix + lsn.Value.ToString("D20", CultureInfo.InvariantCulture) + CheckpointSuffix;
 
-    public static bool TryParseSegment(string name, out Lsn firstLsn) => TryParse(name, SegmentPrefix, SegmentSuffix, out firstLsn);
+    public static bool TryParseSegment(string name, out Lsn firstLsn) =>
+        TryParse(name, SegmentPrefix, SegmentSuffix, out firstLsn);
 
-    public static bool TryParseCheckpoint(string name, out Lsn lsn) => TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn);
+    public static bool TryParseCheckpoint(string name, out Lsn lsn) =>
+        TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn);
 
     public static bool IsTemporary(string name) =>
         name.EndsWith(TemporarySuffix, StringComparison.Ordinal)
-        && (name.StartsWith(SegmentPrefix, StringComparison.Ordinal)
+        && (
+            name.StartsWith(SegmentPrefix, StringComparison.Ordinal)
             || name.StartsWith(CheckpointPrefix, StringComparison.Ordinal)
-            || name is SuffixTruncation + TemporarySuffix or Discard + TemporarySuffix or InstallCheckpoint + TemporarySuffix);
+            || name
+                is SuffixTruncation + TemporarySuffix
+                    or Discard + TemporarySuffix
+                    or InstallCheckpoint + TemporarySuffix
+        );
 
-    /// <summary>Whether a file belongs to the log or its checkpoints, including unfinished changes. Hard states and the mark of a discard do not.</summary>
+    /// <summary>
+    /// Whether a file belongs to the log or its checkpoints, including unfinished changes. Hard states and the mark of
+    /// a discard do not.
+    /// </summary>
     public static bool IsPartOfLog(string name) =>
-        TryParseSegment(name, out _) || TryParseCheckpoint(name, out _) || IsTemporary(name) || name is SuffixTruncation or InstallCheckpoint or InstallSegment;
+        TryParseSegment(name, out _)
+        || TryParseCheckpoint(name, out _)
+        || IsTemporary(name)
+        || name is SuffixTruncation or InstallCheckpoint or InstallSegment;
 
     /// <summary>The name of a damaged file that was put aside. The log ignores it.</summary>
     public static string Aside(string name) => AsidePrefix + name;
@@ -47,9 +64,19 @@ internal static class WalFileNames
     private static bool TryParse(string name, string prefix, string suffix, out Lsn lsn)
     {
         lsn = Lsn.Zero;
-        if (name.Length != prefix.Length + Digits + suffix.Length) return false;
-        if (!name.StartsWith(prefix, StringComparison.Ordinal) || !name.EndsWith(suffix, StringComparison.Ordinal)) return false;
-        if (!ulong.TryParse(name.AsSpan(prefix.Length, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var value)) return false;
+        if (name.Length != prefix.Length + Digits + suffix.Length)
+            return false;
+        if (!name.StartsWith(prefix, StringComparison.Ordinal) || !name.EndsWith(suffix, StringComparison.Ordinal))
+            return false;
+        if (
+            !ulong.TryParse(
+                name.AsSpan(prefix.Length, Digits),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var value
+            )
+        )
+            return false;
         lsn = new(value);
         return true;
     }

@@ -5,11 +5,12 @@ using GrainDb.Engine.Sagas;
 namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
-/// Maps the status code of an HTTP service to the result of a call. 2xx: completed. 422: rejected for a business reason. 429 and 503: the service did nothing.
-/// 408, 409 and other 5xx: the outcome is unknown. Anything else, such as a redirect, is a mistake in the configuration, the definition or the service.
+/// Maps the status code of an HTTP service to the result of a call. 2xx: completed. 422: rejected for a business
+/// reason. 429 and 503: the service did nothing. 408, 409 and other 5xx: the outcome is unknown. Anything else, such as
+/// a redirect, is a mistake in the configuration, the definition or the service.
 /// <para>
-/// 409 follows the IETF draft of the <c>Idempotency-Key</c> header (httpapi working group, section 2.7): the service still processes an earlier call with the
-/// same key. That call may succeed, so the saga calls again with the same key.
+/// 409 follows the IETF draft of the <c>Idempotency-Key</c> header (httpapi working group, section 2.7): the service
+/// still processes an earlier call with the same key. That call may succeed, so the saga calls again with the same key.
 /// </para>
 /// </summary>
 internal static class HttpAnswer
@@ -19,11 +20,16 @@ internal static class HttpAnswer
         var number = (int)status;
         return number switch
         {
-            >= 200 and < 300 when isTooLong => Bug($"answered {number} with more than {SagaLimits.MaxDocumentBytes} bytes"),
+            >= 200 and < 300 when isTooLong => Bug(
+                $"answered {number} with more than {SagaLimits.MaxDocumentBytes} bytes"
+            ),
             >= 200 and < 300 => Completed(number, body),
             422 => new SagaCallResult(SagaCallStatus.Rejected, default, Reason(number, body)),
             429 or 503 => new SagaCallResult(SagaCallStatus.Transient, default, Reason(number, body)),
-            408 or 409 or >= 500 => new SagaCallResult(SagaCallStatus.Unknown, default, Reason(number, body)) { IsInProgress = number == 409 },
+            408 or 409 or >= 500 => new SagaCallResult(SagaCallStatus.Unknown, default, Reason(number, body))
+            {
+                IsInProgress = number == 409,
+            },
             >= 300 and < 400 => Bug($"answered {number}: redirects are not followed"),
             _ => Bug(Reason(number, body)),
         };
@@ -44,14 +50,18 @@ internal static class HttpAnswer
     }
 
     /// <summary>
-    /// The reason that people see: the <c>detail</c>, <c>reason</c> or <c>title</c> of a problem document. Other bodies may contain anything and are not shown.
+    /// The reason that people see: the <c>detail</c>, <c>reason</c> or <c>title</c> of a problem document. Other bodies
+    /// may contain anything and are not shown.
     /// </summary>
     private static string Reason(int number, ReadOnlySpan<byte> body)
     {
         try
         {
             var reader = new Utf8JsonReader(body);
-            if (JsonElement.TryParseValue(ref reader, out var problem) && problem is { ValueKind: JsonValueKind.Object } document)
+            if (
+                JsonElement.TryParseValue(ref reader, out var problem)
+                && problem is { ValueKind: JsonValueKind.Object } document
+            )
             {
                 foreach (var member in (ReadOnlySpan<string>)["detail", "reason", "title"])
                 {
@@ -68,7 +78,8 @@ internal static class HttpAnswer
         return $"answered {number}";
     }
 
-    private static string Shorten(string text) => text.Length <= SagaLimits.MaxReasonLength ? text : text[..SagaLimits.MaxReasonLength];
+    private static string Shorten(string text) =>
+        text.Length <= SagaLimits.MaxReasonLength ? text : text[..SagaLimits.MaxReasonLength];
 
     private static SagaCallResult Bug(string reason) => new(SagaCallStatus.Bug, default, reason);
 }

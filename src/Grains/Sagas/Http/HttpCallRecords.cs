@@ -8,9 +8,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
-/// The effect records of HTTP services, in <c>system.calls</c> or the keyspace of the saga's region. They say that a person settled a step, or that its undo has
-/// begun. The node reads them before each call, so no later <c>do</c> leaves the cluster. The service must refuse a <c>do</c> that had left before,
-/// by its idempotency key.
+/// The effect records of HTTP services, in <c>system.calls</c> or the keyspace of the saga's region. They say that a
+/// person settled a step, or that its undo has begun. The node reads them before each call, so no later <c>do</c>
+/// leaves the cluster. The service must refuse a <c>do</c> that had left before, by its idempotency key.
 /// </summary>
 internal sealed class HttpCallRecords(Participant participant, SagaHomes homes)
 {
@@ -20,16 +20,29 @@ internal sealed class HttpCallRecords(Participant participant, SagaHomes homes)
     {
         var keys = new EffectKeys(RowsOf(call.Saga), call.Saga, call.Step);
         var mayCall = new SagaCallResult(SagaCallStatus.Completed, default, "");
-        var result = await participant.DecideAsync(keys, call, rows => EffectDecision.BeforeHttpCall(keys, rows, call, mayCall), cancellationToken);
+        var result = await participant.DecideAsync(
+            keys,
+            call,
+            rows => EffectDecision.BeforeHttpCall(keys, rows, call, mayCall),
+            cancellationToken
+        );
         return ReferenceEquals(result, mayCall) ? null : result;
     }
 
     /// <summary>Records that a person settled a step.</summary>
-    public Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken) =>
-        participant.SettleAsync(RowsOf(call.Saga), call, isDone, output, cancellationToken);
+    public Task<string?> SettleAsync(
+        SagaCall call,
+        bool isDone,
+        JsonElement output,
+        CancellationToken cancellationToken
+    ) => participant.SettleAsync(RowsOf(call.Saga), call, isDone, output, cancellationToken);
 
     /// <summary>Deletes the records of steps that no call can reach any more.</summary>
-    public async Task<Failure?> ForgetAsync(IReadOnlyList<(string Saga, string Step)> steps, Timestamp cutoff, CancellationToken cancellationToken)
+    public async Task<Failure?> ForgetAsync(
+        IReadOnlyList<(string Saga, string Step)> steps,
+        Timestamp cutoff,
+        CancellationToken cancellationToken
+    )
     {
         foreach (var together in steps.GroupBy(step => RowsOf(step.Saga)))
         {

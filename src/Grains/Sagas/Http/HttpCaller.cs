@@ -3,7 +3,10 @@ using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Grains.Sagas.Http;
 
-/// <summary>The connections of one node to HTTP services. They reach only the configured addresses: no redirects, proxies or cookies.</summary>
+/// <summary>
+/// The connections of one node to HTTP services. They reach only the configured addresses: no redirects, proxies or
+/// cookies.
+/// </summary>
 internal sealed class HttpCaller : IDisposable
 {
     private const int MaxConnectionsPerService = 64;
@@ -11,21 +14,26 @@ internal sealed class HttpCaller : IDisposable
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>New connections resolve the host name again, so this bounds how long a changed address goes unnoticed.</summary>
+    /// <summary>
+    /// New connections resolve the host name again, so this bounds how long a changed address goes unnoticed.
+    /// </summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(2);
 
-    public HttpMessageInvoker Invoker { get; } = new(new SocketsHttpHandler
-    {
-        AllowAutoRedirect = false,
-        UseProxy = false,
-        UseCookies = false,
-        ConnectTimeout = ConnectTimeout,
-        PooledConnectionLifetime = ConnectionLifetime,
-        MaxConnectionsPerServer = MaxConnectionsPerService,
-        MaxResponseHeadersLength = MaxHeaderKilobytes,
-        AutomaticDecompression = DecompressionMethods.None,
-        SslOptions = OutgoingTls.Options,
-    });
+    public HttpMessageInvoker Invoker { get; } =
+        new(
+            new SocketsHttpHandler
+            {
+                AllowAutoRedirect = false,
+                UseProxy = false,
+                UseCookies = false,
+                ConnectTimeout = ConnectTimeout,
+                PooledConnectionLifetime = ConnectionLifetime,
+                MaxConnectionsPerServer = MaxConnectionsPerService,
+                MaxResponseHeadersLength = MaxHeaderKilobytes,
+                AutomaticDecompression = DecompressionMethods.None,
+                SslOptions = OutgoingTls.Options,
+            }
+        );
 
     public void Dispose() => Invoker.Dispose();
 }

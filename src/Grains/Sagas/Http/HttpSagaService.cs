@@ -10,13 +10,19 @@ using Polly.Retry;
 namespace GrainDb.Grains.Sagas.Http;
 
 /// <summary>
-/// A service outside the database. A call is a POST with an <c>Idempotency-Key</c> that is the same over all attempts, nodes and restarts. By that key the
-/// service must make one effect of all calls. The database helps with its own records (<see cref="HttpCallRecords"/>): once a step's undo has begun, or a
-/// person has settled the step, no later <c>do</c> leaves this cluster.
+/// A service outside the database. A call is a POST with an <c>Idempotency-Key</c> that is the same over all attempts,
+/// nodes and restarts. By that key the service must make one effect of all calls. The database helps with its own
+/// records (<see cref="HttpCallRecords"/>): once a step's undo has begun, or a person has settled the step, no later
+/// <c>do</c> leaves this cluster.
 /// </summary>
 internal sealed class HttpSagaService(
-    HttpServiceOptions options, IReadOnlySet<string> allowedTargets, HttpMessageInvoker http, HttpCallRecords records, HttpKeyForms forms, TimeProvider time)
-    : ISagaService
+    HttpServiceOptions options,
+    IReadOnlySet<string> allowedTargets,
+    HttpMessageInvoker http,
+    HttpCallRecords records,
+    HttpKeyForms forms,
+    TimeProvider time
+) : ISagaService
 {
     public const string IdempotencyHeader = "Idempotency-Key";
 
@@ -27,15 +33,22 @@ internal sealed class HttpSagaService(
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly ResiliencePipeline<SagaCallResult> _retries = new ResiliencePipelineBuilder<SagaCallResult> { TimeProvider = time }
-        .AddRetry(new RetryStrategyOptions<SagaCallResult>
-        {
-            ShouldHandle = new PredicateBuilder<SagaCallResult>().HandleResult(result => result.Status == SagaCallStatus.Transient),
-            MaxRetryAttempts = MaxTries - 1,
-            Delay = FirstPause,
-            BackoffType = DelayBackoffType.Exponential,
-            UseJitter = true,
-        })
+    private readonly ResiliencePipeline<SagaCallResult> _retries = new ResiliencePipelineBuilder<SagaCallResult>
+    {
+        TimeProvider = time,
+    }
+        .AddRetry(
+            new RetryStrategyOptions<SagaCallResult>
+            {
+                ShouldHandle = new PredicateBuilder<SagaCallResult>().HandleResult(result =>
+                    result.Status == SagaCallStatus.Transient
+                ),
+                MaxRetryAttempts = MaxTries - 1,
+                Delay = FirstPause,
+                BackoffType = DelayBackoffType.Exponential,
+                UseJitter = true,
+            }
+        )
         .Build();
 
     public string Name => options.Name;
@@ -47,7 +60,11 @@ internal sealed class HttpSagaService(
     public async Task<SagaCallResult> CallAsync(SagaCall call, CancellationToken cancellationToken)
     {
         if (!allowedTargets.Contains(SagaHttpOptions.TargetOf(options.Url)))
-            return new SagaCallResult(SagaCallStatus.Bug, default, $"{SagaHttpOptions.TargetOf(options.Url)} is not an allowed target; add it to SagaTargets");
+            return new SagaCallResult(
+                SagaCallStatus.Bug,
+                default,
+                $"{SagaHttpOptions.TargetOf(options.Url)} is not an allowed target; add it to SagaTargets"
+            );
         using var timeout = new CancellationTokenSource(call.Timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
@@ -59,24 +76,45 @@ internal sealed class HttpSagaService(
             if (isQuoted)
                 key = $"\"{key}\""; // names contain no characters that need escaping
 
-            // Read the records before each try: another activation may have begun the undo, or a person may have settled the step.
-            return await _retries.ExecuteAsync(async token => await records.BeginAsync(call, token) ?? await PostAsync(call, key, token), linked.Token);
+            // Read the records before each try: another activation may have begun the undo, or a person may have
+            // settled the step.
+            return await _retries.ExecuteAsync(
+                async token => await records.BeginAsync(call, token) ?? await PostAsync(call, key, token),
+                linked.Token
+            );
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return new SagaCallResult(SagaCallStatus.Unknown, default, $"no answer within {call.Timeout.TotalSeconds} s");
+            return new SagaCallResult(
+                SagaCallStatus.Unknown,
+                default,
+                $"no answer within {call.Timeout.TotalSeconds} s"
+            );
         }
     }
 
-    public Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken) =>
-        records.SettleAsync(call, isDone, output, cancellationToken);
+    public Task<string?> SettleAsync(
+        SagaCall call,
+        bool isDone,
+        JsonElement output,
+        CancellationToken cancellationToken
+    ) => records.SettleAsync(call, isDone, output, cancellationToken);
 
-    public Task<Failure?> ForgetAsync(IReadOnlyList<(string Saga, string Step)> steps, Timestamp cutoff, CancellationToken cancellationToken) => records.ForgetAsync(steps, cutoff, cancellationToken);
+    public Task<Failure?> ForgetAsync(
+        IReadOnlyList<(string Saga, string Step)> steps,
+        Timestamp cutoff,
+        CancellationToken cancellationToken
+    ) => records.ForgetAsync(steps, cutoff, cancellationToken);
 
     private async ValueTask<SagaCallResult> PostAsync(SagaCall call, string key, CancellationToken cancellationToken)
     {
         // A byte array has a known length. Some services cannot read chunked bodies.
-        var content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(new HttpCallBody(call.Saga, call.Step, call.Action, call.Input), SagaJson.Options));
+        var content = new ByteArrayContent(
+            JsonSerializer.SerializeToUtf8Bytes(
+                new HttpCallBody(call.Saga, call.Step, call.Action, call.Input),
+                SagaJson.Options
+            )
+        );
         content.Headers.ContentType = JsonType;
         using var request = new HttpRequestMessage(HttpMethod.Post, options.Url) { Content = content };
         request.Headers.Add(IdempotencyHeader, key);
@@ -90,18 +128,40 @@ internal sealed class HttpSagaService(
         catch (HttpRequestException exception)
         {
             // Without a connection no request was sent.
-            return exception.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError
-                ? new SagaCallResult(SagaCallStatus.Transient, default, $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {exception.Message}")
-                : new SagaCallResult(SagaCallStatus.Unknown, default, $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.Message}");
+            return
+                exception.HttpRequestError
+                    is HttpRequestError.ConnectionError
+                        or HttpRequestError.NameResolutionError
+                        or HttpRequestError.SecureConnectionError
+                ? new SagaCallResult(
+                    SagaCallStatus.Transient,
+                    default,
+                    $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {exception.Message}"
+                )
+                : new SagaCallResult(
+                    SagaCallStatus.Unknown,
+                    default,
+                    $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.Message}"
+                );
         }
         catch (Exception exception) when (exception is IOException or SocketException)
         {
-            return new SagaCallResult(SagaCallStatus.Unknown, default, $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the answer: {exception.Message}");
+            return new SagaCallResult(
+                SagaCallStatus.Unknown,
+                default,
+                $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the answer: "
+                    + $"{exception.Message}"
+            );
         }
     }
 
-    /// <summary>Reads at most one byte more than the limit, so that an endless answer cannot fill the node's memory.</summary>
-    private static async Task<(byte[] Body, bool IsTooLong)> ReadAsync(HttpContent content, CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads at most one byte more than the limit, so that an endless answer cannot fill the node's memory.
+    /// </summary>
+    private static async Task<(byte[] Body, bool IsTooLong)> ReadAsync(
+        HttpContent content,
+        CancellationToken cancellationToken
+    )
     {
         var buffer = new byte[SagaLimits.MaxDocumentBytes + 1];
         await using var stream = await content.ReadAsStreamAsync(cancellationToken);

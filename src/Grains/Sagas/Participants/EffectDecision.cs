@@ -5,13 +5,18 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas.Participants;
 
 /// <summary>
-/// The answer to a call, and the transaction that must commit before the answer is given. These are the pure rules of docs/protocols/participants.md. The
-/// checks cover every row that a decision depends on, so the transaction commits only if the rules would still decide the same.
+/// The answer to a call, and the transaction that must commit before the answer is given. These are the pure rules of
+/// docs/protocols/participants.md. The checks cover every row that a decision depends on, so the transaction commits
+/// only if the rules would still decide the same.
 /// </summary>
 /// <param name="Answer">The answer, once the transaction has committed.</param>
 /// <param name="Checks">The transaction's checks.</param>
 /// <param name="Writes">The transaction's writes. If there are none, the answer is already recorded.</param>
-internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<TransactCheck> Checks, IReadOnlyList<TransactWrite> Writes)
+internal sealed record EffectDecision(
+    SagaCallResult Answer,
+    IReadOnlyList<TransactCheck> Checks,
+    IReadOnlyList<TransactWrite> Writes
+)
 {
     private const string UndoneBefore = "the step was already undone";
 
@@ -24,23 +29,39 @@ internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<Trans
     public static EffectDecision Of(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect) =>
         call.IsUndo ? Undo(keys, rows, call, effect) : Do(keys, rows, call, effect);
 
-    /// <summary>Decides how to record that a person settled a step. An existing record stays. Rejected if the service has already undone the step.</summary>
+    /// <summary>
+    /// Decides how to record that a person settled a step. An existing record stays. Rejected if the service has
+    /// already undone the step.
+    /// </summary>
     public static EffectDecision Settle(EffectKeys keys, KnownRows rows, SagaCall call, bool isDone, JsonElement output)
     {
         var (done, undone) = (keys.Find(rows, keys.Do), keys.Find(rows, keys.Undo));
         if (isDone ? done is not null : undone is { Kind: not EffectKind.Begun })
             return Answered(Completed(default));
         if (isDone && undone is not null)
-            return Answered(Rejected($"the service has already undone step {call.Step} of saga {call.Saga}; it cannot count as done"));
-        var record = new EffectRecord(EffectKind.Settled, EffectRecord.DigestOf(call.Input), isDone ? output : default, Reason: null);
+            return Answered(
+                Rejected(
+                    $"the service has already undone step {call.Step} of saga {call.Saga}; it cannot count as done"
+                )
+            );
+        var record = new EffectRecord(
+            EffectKind.Settled,
+            EffectRecord.DigestOf(call.Input),
+            isDone ? output : default,
+            Reason: null
+        );
         return isDone
             ? new EffectDecision(Completed(default), Untouched(keys), [keys.Rows.Put(keys.Do, record)])
-            : new EffectDecision(Completed(default), [keys.Rows.Unchanged(keys.Undo, rows.Find(keys.Undo))], [keys.Rows.Put(keys.Undo, record)]);
+            : new EffectDecision(
+                Completed(default),
+                [keys.Rows.Unchanged(keys.Undo, rows.Find(keys.Undo))],
+                [keys.Rows.Put(keys.Undo, record)]
+            );
     }
 
     /// <summary>
-    /// Decides whether an HTTP service may be called: returns <paramref name="mayCall"/>, or the recorded answer. Before the first undo, the transaction
-    /// records that the undo begins.
+    /// Decides whether an HTTP service may be called: returns <paramref name="mayCall"/>, or the recorded answer.
+    /// Before the first undo, the transaction records that the undo begins.
     /// </summary>
     public static EffectDecision BeforeHttpCall(EffectKeys keys, KnownRows rows, SagaCall call, SagaCallResult mayCall)
     {
@@ -50,7 +71,15 @@ internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<Trans
             false when done is not null => Answered(Completed(done.Output)),
             false => Answered(undone is null ? mayCall : Rejected(UndoneBefore)),
             true when undone is null => new EffectDecision(
-                mayCall, [keys.Rows.Absent(keys.Undo)], [keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Begun, EffectRecord.DigestOf(call.Input), default, Reason: null))]),
+                mayCall,
+                [keys.Rows.Absent(keys.Undo)],
+                [
+                    keys.Rows.Put(
+                        keys.Undo,
+                        new EffectRecord(EffectKind.Begun, EffectRecord.DigestOf(call.Input), default, Reason: null)
+                    ),
+                ]
+            ),
             true => Answered(undone.Kind == EffectKind.Begun ? mayCall : Completed(undone.Output)),
         };
     }
@@ -65,28 +94,41 @@ internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<Trans
             return new EffectDecision(
                 Rejected(UndoneBefore),
                 [keys.Rows.Absent(keys.Do), keys.Rows.Exists(keys.Undo)],
-                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Refused, digest, default, UndoneBefore))]);
+                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Refused, digest, default, UndoneBefore))]
+            );
         }
 
         return effect.Do(rows) switch
         {
             EffectPlan.Carry plan => new EffectDecision(
-                Completed(plan.Output), [.. Untouched(keys), .. plan.Checks], [.. plan.Writes, keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Done, digest, plan.Output, Reason: null))]),
+                Completed(plan.Output),
+                [.. Untouched(keys), .. plan.Checks],
+                [
+                    .. plan.Writes,
+                    keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Done, digest, plan.Output, Reason: null)),
+                ]
+            ),
             EffectPlan.Reject plan => new EffectDecision(
-                Rejected(plan.Reason), [.. Untouched(keys), .. plan.Checks], [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, default, plan.Reason))]),
+                Rejected(plan.Reason),
+                [.. Untouched(keys), .. plan.Checks],
+                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, default, plan.Reason))]
+            ),
             EffectPlan.Broken plan => Bug(plan.Reason),
             var plan => throw new InvalidOperationException($"a plan of type {plan.GetType().Name}"),
         };
     }
 
     /// <summary>Answers a repeated <c>do</c> from its record.</summary>
-    private static EffectDecision AnswerFromRecord(EffectRecord done, string digest, SagaCall call) => done switch
-    {
-        { Kind: EffectKind.Settled } => Answered(Completed(done.Output)),
-        _ when done.Input != digest => Bug($"step {call.Step} of saga {call.Saga} was called before with a different input"),
-        { Kind: EffectKind.Done } => Answered(Completed(done.Output)),
-        _ => Answered(Rejected(done.Reason ?? "")),
-    };
+    private static EffectDecision AnswerFromRecord(EffectRecord done, string digest, SagaCall call) =>
+        done switch
+        {
+            { Kind: EffectKind.Settled } => Answered(Completed(done.Output)),
+            _ when done.Input != digest => Bug(
+                $"step {call.Step} of saga {call.Saga} was called before with a different input"
+            ),
+            { Kind: EffectKind.Done } => Answered(Completed(done.Output)),
+            _ => Answered(Rejected(done.Reason ?? "")),
+        };
 
     private static EffectDecision Undo(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect)
     {
@@ -95,10 +137,14 @@ internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<Trans
         var digest = EffectRecord.DigestOf(call.Input);
         if (keys.Find(rows, keys.Do) is not { Kind: EffectKind.Done } done)
         {
-            // If <c>do</c> is absent, the new record stops a delayed <c>do</c> from having an effect. An existing record never changes.
+            // If <c>do</c> is absent, the new record stops a delayed <c>do</c> from having an effect. An existing
+            // record never changes.
             var before = keys.Find(rows, keys.Do) is null ? keys.Rows.Absent(keys.Do) : keys.Rows.Exists(keys.Do);
             return new EffectDecision(
-                Completed(default), [before, keys.Rows.Absent(keys.Undo)], [keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Nothing, digest, default, Reason: null))]);
+                Completed(default),
+                [before, keys.Rows.Absent(keys.Undo)],
+                [keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Nothing, digest, default, Reason: null))]
+            );
         }
 
         if (done.Input != digest)
@@ -108,17 +154,23 @@ internal sealed record EffectDecision(SagaCallResult Answer, IReadOnlyList<Trans
             EffectPlan.Carry plan => new EffectDecision(
                 Completed(plan.Output),
                 [keys.Rows.Exists(keys.Do), keys.Rows.Absent(keys.Undo), .. plan.Checks],
-                [.. plan.Writes, keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Undone, digest, plan.Output, Reason: null))]),
+                [
+                    .. plan.Writes,
+                    keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Undone, digest, plan.Output, Reason: null)),
+                ]
+            ),
             EffectPlan.Broken plan => Bug(plan.Reason),
             var plan => throw new InvalidOperationException($"an inverse of type {plan.GetType().Name}"),
         };
     }
 
-    private static TransactCheck[] Untouched(EffectKeys keys) => [keys.Rows.Absent(keys.Do), keys.Rows.Absent(keys.Undo)];
+    private static TransactCheck[] Untouched(EffectKeys keys) =>
+        [keys.Rows.Absent(keys.Do), keys.Rows.Absent(keys.Undo)];
 
     private static EffectDecision Answered(SagaCallResult answer) => new(answer, [], []);
 
-    private static EffectDecision Bug(string reason) => Answered(new SagaCallResult(SagaCallStatus.Bug, default, reason));
+    private static EffectDecision Bug(string reason) =>
+        Answered(new SagaCallResult(SagaCallStatus.Bug, default, reason));
 
     private static SagaCallResult Completed(JsonElement output) => new(SagaCallStatus.Completed, output, "");
 

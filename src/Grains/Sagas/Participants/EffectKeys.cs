@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace GrainDb.Grains.Sagas.Participants;
 
 /// <summary>
-/// The keys of a step's effect records, <c>effect/{saga}/{step}/do</c> and <c>…/undo</c>, in the service's keyspace. Names contain no slash, so the keys are
-/// unique.
+/// The keys of a step's effect records, <c>effect/{saga}/{step}/do</c> and <c>…/undo</c>, in the service's keyspace.
+/// Names contain no slash, so the keys are unique.
 /// </summary>
 internal sealed record EffectKeys(KeyspaceRows Rows, string Saga, string Step)
 {

@@ -10,7 +10,11 @@ internal abstract record EffectPlan
     /// <param name="Checks">Checks of everything that the plan depends on.</param>
     /// <param name="Writes">The business rows.</param>
     /// <param name="Output">The output that the saga gets.</param>
-    public sealed record Carry(IReadOnlyList<TransactCheck> Checks, IReadOnlyList<TransactWrite> Writes, JsonElement Output) : EffectPlan;
+    public sealed record Carry(
+        IReadOnlyList<TransactCheck> Checks,
+        IReadOnlyList<TransactWrite> Writes,
+        JsonElement Output
+    ) : EffectPlan;
 
     /// <summary>Refuse the step for a business reason.</summary>
     /// <param name="Checks">Checks of everything that the refusal depends on.</param>
@@ -25,13 +29,18 @@ internal abstract record EffectPlan
 /// <summary>The business effect of one step. Pure: the same rows give the same plan.</summary>
 internal interface IEffect
 {
-    /// <summary>The rows that a plan cannot do without. Rows that many calls write do not belong here: reading them waits for earlier writers.</summary>
+    /// <summary>
+    /// The rows that a plan cannot do without. Rows that many calls write do not belong here: reading them waits for
+    /// earlier writers.
+    /// </summary>
     IReadOnlyList<string> Needed { get; }
 
     /// <summary>All rows that the plan's checks mention.</summary>
     IReadOnlyList<string> Rows { get; }
 
-    /// <summary>Plans the action. It assumes that rows which were not read are as they should be; the checks find out.</summary>
+    /// <summary>
+    /// Plans the action. It assumes that rows which were not read are as they should be; the checks find out.
+    /// </summary>
     EffectPlan Do(KnownRows rows);
 
     /// <summary>Plans the compensation. It adds and never restores an old value.</summary>

@@ -26,12 +26,15 @@ internal enum EffectKind
     /// <summary>Either: a person settled the step, without an effect.</summary>
     Settled = 6,
 
-    /// <summary><c>undo</c> of an HTTP service: the undo has begun, and no later <c>do</c> leaves this cluster.</summary>
+    /// <summary>
+    /// <c>undo</c> of an HTTP service: the undo has begun, and no later <c>do</c> leaves this cluster.
+    /// </summary>
     Begun = 7,
 }
 
 /// <summary>
-/// The outcome of a step's <c>do</c> or <c>undo</c>. It commits together with the business rows. Only <see cref="EffectKind.Begun"/> can be replaced.
+/// The outcome of a step's <c>do</c> or <c>undo</c>. It commits together with the business rows. Only
+/// <see cref="EffectKind.Begun"/> can be replaced.
 /// </summary>
 /// <param name="Kind">The outcome.</param>
 /// <param name="Input">Digest of the step's input. It detects a call with a different input.</param>
@@ -39,7 +42,10 @@ internal enum EffectKind
 /// <param name="Reason">The business reason of a refusal; otherwise null.</param>
 internal sealed record EffectRecord(EffectKind Kind, string Input, JsonElement Output, string? Reason)
 {
-    private static readonly JsonSerializerOptions Json = new(SagaJson.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
+    private static readonly JsonSerializerOptions Json = new(SagaJson.Options)
+    {
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip,
+    };
 
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, Json);
 
@@ -49,7 +55,12 @@ internal sealed record EffectRecord(EffectKind Kind, string Input, JsonElement O
             ? record
             : throw new JsonException("the effect record has an unknown kind; a newer version may have written it");
 
-    /// <summary>Digest of the JSON without insignificant whitespace. The order of members counts: the input always comes from the same row of the saga's log.</summary>
+    /// <summary>
+    /// Digest of the JSON without insignificant whitespace. The order of members counts: the input always comes from
+    /// the same row of the saga's log.
+    /// </summary>
     public static string DigestOf(JsonElement input) =>
-        input.ValueKind == JsonValueKind.Undefined ? "" : Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(input)).AsSpan(0, 16));
+        input.ValueKind == JsonValueKind.Undefined
+            ? ""
+            : Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(input)).AsSpan(0, 16));
 }

@@ -4,18 +4,25 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Sagas.Participants;
 
-/// <summary>The rows that were read at one snapshot. A decision that depends on them checks them again when it commits.</summary>
+/// <summary>
+/// The rows that were read at one snapshot. A decision that depends on them checks them again when it commits.
+/// </summary>
 internal sealed class KnownRows
 {
     private readonly Dictionary<string, ScanItem?> _rows;
 
     private KnownRows(Dictionary<string, ScanItem?> rows) => _rows = rows;
 
-    /// <summary>No rows. A decision without rows assumes their content, and its checks find out whether that was right.</summary>
+    /// <summary>
+    /// No rows. A decision without rows assumes their content, and its checks find out whether that was right.
+    /// </summary>
     public static KnownRows None { get; } = new([]);
 
     public static KnownRows Of(IReadOnlyList<string> keys, IReadOnlyList<TransactFound> found) =>
-        new(keys.Zip(found, (key, row) => (key, row.Item)).ToDictionary(row => row.key, row => row.Item, StringComparer.Ordinal));
+        new(
+            keys.Zip(found, (key, row) => (key, row.Item))
+                .ToDictionary(row => row.key, row => row.Item, StringComparer.Ordinal)
+        );
 
     public static KnownRows Of(Dictionary<string, ScanItem?> rows) => new(rows);
 

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Grains.Sagas.Participants;
 
 /// <summary>
-/// The last seen content of rows on which committed decisions depended. The next decision assumes that they are unchanged instead of reading them. Its
-/// transaction checks their versions, so a changed row costs one more round and nothing else.
+/// The last seen content of rows on which committed decisions depended. The next decision assumes that they are
+/// unchanged instead of reading them. Its transaction checks their versions, so a changed row costs one more round and
+/// nothing else.
 /// </summary>
 internal sealed class SeldomChangedRows
 {

@@ -3,7 +3,9 @@ using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Clustering.Servers;
 
-/// <summary>Checks the server with the membership table before a node starts. Errors are one line without secrets.</summary>
+/// <summary>
+/// Checks the server with the membership table before a node starts. Errors are one line without secrets.
+/// </summary>
 internal static class MembershipServer
 {
     /// <summary>Time limit for the whole check, whatever timeouts the connection string has.</summary>
@@ -18,7 +20,8 @@ internal static class MembershipServer
             switch (membership)
             {
                 case MembershipChoice.InPostgres(var connection):
-                    await PostgresMembership.PrepareAsync(connection, patience.Token).WaitAsync(patience.Token); // the driver can wait when it closes the connection
+                    // The driver can wait when it closes the connection.
+                    await PostgresMembership.PrepareAsync(connection, patience.Token).WaitAsync(patience.Token);
                     break;
                 case MembershipChoice.InRedis(var connection):
                     await RedisMembership.PrepareAsync(connection, patience.Token).WaitAsync(patience.Token);
@@ -27,17 +30,27 @@ internal static class MembershipServer
         }
         catch (OperationCanceledException exception) when (patience.IsCancellationRequested)
         {
-            throw new StartRefusedException($"{Settings.Membership.Option} {membership.Redacted}: "
-                + $"the server did not answer within {within.TotalSeconds} s", exception);
+            throw new StartRefusedException(
+                $"{Settings.Membership.Option} {membership.Redacted}: "
+                    + $"the server did not answer within {within.TotalSeconds} s",
+                exception
+            );
         }
     }
 
     public static StartRefusedException Unreadable(string kind, string example) =>
-        new($"{Settings.Membership.Option} {kind}:***: cannot be read as a connection string, must be as in {kind}:{example}");
+        new(
+            $"{Settings.Membership.Option} {kind}:***: cannot be read as a connection string, "
+                + $"must be as in {kind}:{example}"
+        );
 
     /// <param name="server">Kind and address of the server.</param>
     /// <param name="reason">The server's answer; null to use the innermost exception.</param>
     /// <param name="exception">The driver's exception.</param>
     public static StartRefusedException Unusable(string server, string? reason, Exception exception) =>
-        new($"{Settings.Membership.Option}: the {server} cannot be used: {(reason ?? exception.GetBaseException().Message).ReplaceLineEndings(" ")}", exception);
+        new(
+            $"{Settings.Membership.Option}: the {server} cannot be used: "
+                + $"{(reason ?? exception.GetBaseException().Message).ReplaceLineEndings(" ")}",
+            exception
+        );
 }

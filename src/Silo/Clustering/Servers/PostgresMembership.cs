@@ -15,7 +15,9 @@ internal static class PostgresMembership
     public static NpgsqlDataSource Connect(string connection)
     {
         var source = new NpgsqlDataSourceBuilder(connection);
-        source.UseSslClientAuthenticationOptionsCallback(tls => tls.CertificateChainPolicy = OutgoingTls.Options.CertificateChainPolicy);
+        source.UseSslClientAuthenticationOptionsCallback(tls =>
+            tls.CertificateChainPolicy = OutgoingTls.Options.CertificateChainPolicy
+        );
         return source.Build();
     }
 
@@ -30,7 +32,10 @@ internal static class PostgresMembership
         }
         catch (Exception exception) when (exception is ArgumentException or FormatException or OverflowException)
         {
-            throw MembershipServer.Unreadable("postgres", "Host=db.internal;Database=graindb;Username=graindb;Password=..."); // the exception's message can contain a part of the password
+            throw MembershipServer.Unreadable(
+                "postgres",
+                "Host=db.internal;Database=graindb;Username=graindb;Password=..."
+            ); // the exception's message can contain a part of the password
         }
 
         try
@@ -39,9 +44,21 @@ internal static class PostgresMembership
             await using var open = await source.OpenConnectionAsync(cancellationToken);
             await CreateTablesAsync(open, cancellationToken);
         }
-        catch (Exception exception) when (exception is DbException or ArgumentException or InvalidOperationException or NotSupportedException or IOException or TimeoutException)
+        catch (Exception exception)
+            when (exception
+                    is DbException
+                        or ArgumentException
+                        or InvalidOperationException
+                        or NotSupportedException
+                        or IOException
+                        or TimeoutException
+            )
         {
-            throw MembershipServer.Unusable($"PostgreSQL server {parts.Host}:{parts.Port}", exception is PostgresException refused ? refused.MessageText : null, exception);
+            throw MembershipServer.Unusable(
+                $"PostgreSQL server {parts.Host}:{parts.Port}",
+                exception is PostgresException refused ? refused.MessageText : null,
+                exception
+            );
         }
     }
 
@@ -51,7 +68,12 @@ internal static class PostgresMembership
         if (await HasQueriesAsync(open, cancellationToken))
             return;
         await using var transaction = await open.BeginTransactionAsync(cancellationToken);
-        await using (var creationLock = new NpgsqlCommand("SELECT pg_advisory_xact_lock($1)", open) { Parameters = { new() { Value = CreationLock } } })
+        await using (
+            var creationLock = new NpgsqlCommand("SELECT pg_advisory_xact_lock($1)", open)
+            {
+                Parameters = { new() { Value = CreationLock } },
+            }
+        )
             await creationLock.ExecuteNonQueryAsync(cancellationToken);
         if (await HasQueriesAsync(open, cancellationToken))
             return; // another starting node has created them
@@ -59,7 +81,14 @@ internal static class PostgresMembership
             await tables.ExecuteNonQueryAsync(cancellationToken);
         foreach (var (key, text) in PostgresQueries.ByKey)
         {
-            await using var query = new NpgsqlCommand("INSERT INTO OrleansQuery VALUES ($1, $2)", open) { Parameters = { new() { Value = key }, new() { Value = text } } };
+            await using var query = new NpgsqlCommand("INSERT INTO OrleansQuery VALUES ($1, $2)", open)
+            {
+                Parameters =
+                {
+                    new() { Value = key },
+                    new() { Value = text },
+                },
+            };
             await query.ExecuteNonQueryAsync(cancellationToken);
         }
 
@@ -67,27 +96,41 @@ internal static class PostgresMembership
     }
 
     /// <summary>
-    /// Whether the table has all queries. If it has only some, Orleans' scripts of an earlier version created it, and only its migration scripts
-    /// can add the others.
+    /// Whether the table has all queries. If it has only some, Orleans' scripts of an earlier version created it, and
+    /// only its migration scripts can add the others.
     /// </summary>
     private static async Task<bool> HasQueriesAsync(NpgsqlConnection open, CancellationToken cancellationToken)
     {
-        // Read the catalog directly. Functions that look up a name can return a cached result from before this session got the lock.
-        await using (var table = new NpgsqlCommand("SELECT EXISTS (SELECT FROM pg_class WHERE relname = 'orleansquery' AND pg_table_is_visible(oid))", open))
+        // Read the catalog directly. Functions that look up a name can return a cached result from before this session
+        // got the lock.
+        await using (
+            var table = new NpgsqlCommand(
+                "SELECT EXISTS (SELECT FROM pg_class WHERE relname = 'orleansquery' AND pg_table_is_visible(oid))",
+                open
+            )
+        )
         {
             if (await table.ExecuteScalarAsync(cancellationToken) is not true)
                 return false;
         }
 
         var wanted = PostgresQueries.ByKey.Keys.ToArray();
-        await using var keys = new NpgsqlCommand("SELECT QueryKey::text FROM OrleansQuery WHERE QueryKey = ANY ($1)", open) { Parameters = { new() { Value = wanted } } };
+        await using var keys = new NpgsqlCommand(
+            "SELECT QueryKey::text FROM OrleansQuery WHERE QueryKey = ANY ($1)",
+            open
+        )
+        {
+            Parameters = { new() { Value = wanted } },
+        };
         await using var found = await keys.ExecuteReaderAsync(cancellationToken);
         var missing = wanted.ToHashSet();
         while (await found.ReadAsync(cancellationToken))
             missing.Remove(found.GetString(0));
         if (missing.Count is 0 || missing.Count == wanted.Length)
             return missing.Count == 0;
-        throw new InvalidOperationException($"the table OrleansQuery lacks {string.Join(", ", missing.Order())}: "
-            + "run the migration scripts of Orleans' clustering, or name an empty database");
+        throw new InvalidOperationException(
+            $"the table OrleansQuery lacks {string.Join(", ", missing.Order())}: "
+                + "run the migration scripts of Orleans' clustering, or name an empty database"
+        );
     }
 }

@@ -31,7 +31,8 @@ internal static class RedisMembership
         }
         catch (Exception exception) when (exception is ArgumentException or FormatException or OverflowException)
         {
-            throw MembershipServer.Unreadable("redis", "redis.internal:6379,user=...,password=..."); // the exception's message can contain a part of the password
+            // The exception's message can contain a part of the password.
+            throw MembershipServer.Unreadable("redis", "redis.internal:6379,user=...,password=...");
         }
 
         if (options.EndPoints.Count == 0)
@@ -45,9 +46,14 @@ internal static class RedisMembership
         }
         catch (Exception exception) when (exception is RedisException or RedisTimeoutException or IOException)
         {
-            throw MembershipServer.Unusable($"Redis server {string.Join(", ", options.EndPoints.Select(Format))}", null, exception);
+            throw MembershipServer.Unusable(
+                $"Redis server {string.Join(", ", options.EndPoints.Select(Format))}",
+                null,
+                exception
+            );
         }
     }
 
-    private static string Format(System.Net.EndPoint endpoint) => endpoint is System.Net.DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{endpoint}";
+    private static string Format(System.Net.EndPoint endpoint) =>
+        endpoint is System.Net.DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{endpoint}";
 }

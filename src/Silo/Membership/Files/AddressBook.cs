@@ -1,12 +1,15 @@
 namespace GrainDb.Silo.Membership.Files;
 
 /// <summary>
-/// Where the other nodes of all regions are. Nodes pass these addresses on whenever they greet each other, and need no leader for that. So they find each other after all
-/// have moved, if each is told of one. The entry with the higher stamp wins, and only the node itself changes its entry.
+/// Where the other nodes of all regions are. Nodes pass these addresses on whenever they greet each other, and need no
+/// leader for that. So they find each other after all have moved, if each is told of one. The entry with the higher
+/// stamp wins, and only the node itself changes its entry.
 /// </summary>
 internal sealed class AddressBook
 {
-    /// <summary>Above it the entries with the oldest stamps are dropped. A node that is dropped by mistake adds itself again.</summary>
+    /// <summary>
+    /// Above it the entries with the oldest stamps are dropped. A node that is dropped by mistake adds itself again.
+    /// </summary>
     public const int MaxEntries = 4096;
 
     private readonly Lock _gate = new();
@@ -43,8 +46,13 @@ internal sealed class AddressBook
         {
             NodeAddress[] merged =
             [
-                .. _entries.Concat(heard).GroupBy(entry => entry.Node, StringComparer.Ordinal).Select(Newest)
-                    .OrderByDescending(entry => (entry.Node == _node, entry.Stamp)).Take(MaxEntries).OrderBy(entry => entry.Node, StringComparer.Ordinal),
+                .. _entries
+                    .Concat(heard)
+                    .GroupBy(entry => entry.Node, StringComparer.Ordinal)
+                    .Select(Newest)
+                    .OrderByDescending(entry => (entry.Node == _node, entry.Stamp))
+                    .Take(MaxEntries)
+                    .OrderBy(entry => entry.Node, StringComparer.Ordinal),
             ];
             if (!merged.SequenceEqual(_entries))
                 _entries = merged;
@@ -53,7 +61,13 @@ internal sealed class AddressBook
 
     private NodeAddress Newest(IEnumerable<NodeAddress> ofOneNode)
     {
-        var newest = ofOneNode.OrderBy(entry => entry.Stamp).ThenBy(entry => entry.Address, StringComparer.Ordinal).ThenBy(entry => entry.Region, StringComparer.Ordinal).Last();
-        return newest.Node == _node && (newest.Address, newest.Region) != (_address, _region) ? new NodeAddress(_node, _address, newest.Stamp + 1, _region) : newest;
+        var newest = ofOneNode
+            .OrderBy(entry => entry.Stamp)
+            .ThenBy(entry => entry.Address, StringComparer.Ordinal)
+            .ThenBy(entry => entry.Region, StringComparer.Ordinal)
+            .Last();
+        return newest.Node == _node && (newest.Address, newest.Region) != (_address, _region)
+            ? new NodeAddress(_node, _address, newest.Stamp + 1, _region)
+            : newest;
     }
 }

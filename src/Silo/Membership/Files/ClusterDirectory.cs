@@ -11,7 +11,10 @@ using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Membership.Files;
 
-/// <summary>The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and durably. Only the server's user can enter.</summary>
+/// <summary>
+/// The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and
+/// durably. Only the server's user can enter.
+/// </summary>
 internal sealed class ClusterDirectory(string path)
 {
     public const string FoundingName = "founding.json";
@@ -23,7 +26,11 @@ internal sealed class ClusterDirectory(string path)
     public string ReplicaPath => In("replica");
 
     /// <summary>The authority's certificate.</summary>
-    public string? Authority { get => ReadText("ca.pem"); set => WriteText("ca.pem", value); }
+    public string? Authority
+    {
+        get => ReadText("ca.pem");
+        set => WriteText("ca.pem", value);
+    }
 
     /// <summary>The node has joined once this exists, so it is written last.</summary>
     public NodeCertificate? Certificate
@@ -32,18 +39,23 @@ internal sealed class ClusterDirectory(string path)
         {
             try
             {
-                return ReadText(Configuration.SingleNodeOptions.CertificateFile) is { } pem ? new NodeCertificate(pem) : null;
+                return ReadText(Configuration.SingleNodeOptions.CertificateFile) is { } pem
+                    ? new NodeCertificate(pem)
+                    : null;
             }
             catch (Exception exception) when (exception is CryptographicException or ArgumentException)
             {
                 throw Damaged(Configuration.SingleNodeOptions.CertificateFile, exception);
             }
         }
-
         set => WriteText(Configuration.SingleNodeOptions.CertificateFile, value?.Pem);
     }
 
-    public Origin? Origin { get => Read("origin.json", FileJson.Default.Origin); set => Write("origin.json", value, FileJson.Default.Origin); }
+    public Origin? Origin
+    {
+        get => Read("origin.json", FileJson.Default.Origin);
+        set => Write("origin.json", value, FileJson.Default.Origin);
+    }
 
     /// <summary>Null also if the file is damaged: other nodes tell the addresses again.</summary>
     public NodeAddress[]? Addresses
@@ -59,23 +71,42 @@ internal sealed class ClusterDirectory(string path)
                 return null;
             }
         }
-
         set => Write("addresses.json", value, FileJson.Default.NodeAddressArray);
     }
 
-    public ReplicaIdentity? Replica { get => Read("replica.json", FileJson.Default.ReplicaIdentity); set => Write("replica.json", value, FileJson.Default.ReplicaIdentity); }
+    public ReplicaIdentity? Replica
+    {
+        get => Read("replica.json", FileJson.Default.ReplicaIdentity);
+        set => Write("replica.json", value, FileJson.Default.ReplicaIdentity);
+    }
 
     /// <summary>It exists only on the first node, until the group has its first value.</summary>
-    public FoundingFile? Founding { get => Read(FoundingName, FileJson.Default.FoundingFile); set => Write(FoundingName, value, FileJson.Default.FoundingFile); }
+    public FoundingFile? Founding
+    {
+        get => Read(FoundingName, FileJson.Default.FoundingFile);
+        set => Write(FoundingName, value, FileJson.Default.FoundingFile);
+    }
 
     /// <summary>It exists only while a new node asks whether it founds its region.</summary>
-    public RegionClaim? Claim { get => Read("claim.json", FileJson.Default.RegionClaim); set => Write("claim.json", value, FileJson.Default.RegionClaim); }
+    public RegionClaim? Claim
+    {
+        get => Read("claim.json", FileJson.Default.RegionClaim);
+        set => Write("claim.json", value, FileJson.Default.RegionClaim);
+    }
 
     /// <summary>Whether the node has joined a group, or begins one.</summary>
-    public bool HasJoined => Files.FileExists(In(FoundingName)) || Files.FileExists(In(Configuration.SingleNodeOptions.CertificateFile));
+    public bool HasJoined =>
+        Files.FileExists(In(FoundingName)) || Files.FileExists(In(Configuration.SingleNodeOptions.CertificateFile));
 
-    /// <summary>The admin key that <c>init</c> gave out. It exists only on the first node, until that has created the database and stored the key.</summary>
-    public ApiKey? FirstKey { get => Read("first-key.json", FileJson.Default.ApiKey); set => Write("first-key.json", value, FileJson.Default.ApiKey); }
+    /// <summary>
+    /// The admin key that <c>init</c> gave out. It exists only on the first node, until that has created the database
+    /// and stored the key.
+    /// </summary>
+    public ApiKey? FirstKey
+    {
+        get => Read("first-key.json", FileJson.Default.ApiKey);
+        set => Write("first-key.json", value, FileJson.Default.ApiKey);
+    }
 
     public void Create()
     {
@@ -85,7 +116,8 @@ internal sealed class ClusterDirectory(string path)
 
     private string In(string name) => System.IO.Path.Combine(path, name);
 
-    private string? ReadText(string name) => Files.FileExists(In(name)) ? Encoding.UTF8.GetString(DurableFile.ReadAll(Files, In(name))) : null;
+    private string? ReadText(string name) =>
+        Files.FileExists(In(name)) ? Encoding.UTF8.GetString(DurableFile.ReadAll(Files, In(name))) : null;
 
     /// <summary>Null deletes the file.</summary>
     private void WriteText(string name, string? text)
@@ -113,14 +145,23 @@ internal sealed class ClusterDirectory(string path)
         }
     }
 
-    private void Write<T>(string name, T? value, JsonTypeInfo<T> type) => WriteText(name, value is null ? null : JsonSerializer.Serialize(value, type));
+    private void Write<T>(string name, T? value, JsonTypeInfo<T> type) =>
+        WriteText(name, value is null ? null : JsonSerializer.Serialize(value, type));
 
     private StartRefusedException Damaged(string name, Exception cause) =>
-        new($"{In(name)} is damaged; restore it, or delete {path} and let the node join again with a token. If it is the only voter, begin the membership anew", cause);
+        new(
+            $"{In(name)} is damaged; restore it, or delete {path} and let the node join again with a token. "
+                + "If it is the only voter, begin the membership anew",
+            cause
+        );
 }
 
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-    RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    RespectRequiredConstructorParameters = true
+)]
 [JsonSerializable(typeof(ClusterRecord))]
 [JsonSerializable(typeof(FoundingFile))]
 [JsonSerializable(typeof(Origin))]

@@ -10,24 +10,38 @@ namespace GrainDb.Silo.Membership.Files;
 /// <param name="Authority">Signs the certificates of nodes. It is here so that every leader can.</param>
 /// <param name="Tokens">The tokens with which nodes can join.</param>
 /// <param name="Table">Orleans' membership table.</param>
-internal sealed record ClusterRecord(int Format, string? Founder, Authority Authority, IReadOnlyList<StoredToken> Tokens, MembershipTableContent Table)
+internal sealed record ClusterRecord(
+    int Format,
+    string? Founder,
+    Authority Authority,
+    IReadOnlyList<StoredToken> Tokens,
+    MembershipTableContent Table
+)
 {
     public const int CurrentFormat = 1;
 
-    /// <summary>The region of the group's nodes. A group without one takes nodes of all regions, and is the only group of its database.</summary>
+    /// <summary>
+    /// The region of the group's nodes. A group without one takes nodes of all regions, and is the only group of its
+    /// database.
+    /// </summary>
     public string? Region { get; init; }
 
     /// <summary>The region whose group decides who founds the groups of further regions.</summary>
     public string? FirstRegion { get; init; }
 
-    /// <summary>In the record of the first region: the founders of all further regions. None is ever taken out.</summary>
+    /// <summary>
+    /// In the record of the first region: the founders of all further regions. None is ever taken out.
+    /// </summary>
     public IReadOnlyList<RegionClaim>? Claims { get; init; }
 }
 
 /// <summary>A node's claim to found the group of a region.</summary>
 /// <param name="Region">The region.</param>
 /// <param name="Node">The node.</param>
-/// <param name="Id">The node stores it before it asks, and deletes it before the group begins. So no other disk has it, and it founds at most one group.</param>
+/// <param name="Id">
+/// The node stores it before it asks, and deletes it before the group begins. So no other disk has it, and it founds at
+/// most one group.
+/// </param>
 internal sealed record RegionClaim(string Region, string Node, Guid Id);
 
 /// <summary>What a group begins with.</summary>

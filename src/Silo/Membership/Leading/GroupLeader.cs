@@ -13,12 +13,22 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership.Leading;
 
 /// <summary>
-/// One leadership of the membership group. It answers for the table, for tokens and for certificates. Requests take turns, and each begins with a
-/// linearizable read of the <see cref="ClusterRecord"/>. A null answer means that a majority did not confirm it; a change may still have happened.
+/// One leadership of the membership group. It answers for the table, for tokens and for certificates. Requests take
+/// turns, and each begins with a linearizable read of the <see cref="ClusterRecord"/>. A null answer means that a
+/// majority did not confirm it; a change may still have happened.
 /// </summary>
-internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirectory directory, AddressBook addresses, TimeProvider time, ILogger logger) : IDisposable
+internal sealed class GroupLeader(
+    ValueLeader value,
+    string node,
+    ClusterDirectory directory,
+    AddressBook addresses,
+    TimeProvider time,
+    ILogger logger
+) : IDisposable
 {
-    /// <summary>How long the answer to a greeting waits for a change of the table. So this is also the period of greetings.</summary>
+    /// <summary>
+    /// How long the answer to a greeting waits for a change of the table. So this is also the period of greetings.
+    /// </summary>
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long a read keeps the table free for the write that follows it.</summary>
@@ -40,7 +50,9 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
 
     public ValueLeader Value => value;
 
-    /// <summary>Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.</summary>
+    /// <summary>
+    /// Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.
+    /// </summary>
     /// <param name="stateOf">A node's state in the database; null if this node does not know it.</param>
     public void Tick(Func<string, NodeState?> stateOf)
     {
@@ -56,7 +68,10 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
             _changingVoters = LoggedAsync(ChangeVotersAsync(stateOf));
     }
 
-    /// <summary>Notes a greeting, and returns the table's version as soon as the sender does not know it. Null if this leader is not confirmed.</summary>
+    /// <summary>
+    /// Notes a greeting, and returns the table's version as soon as the sender does not know it. Null if this leader is
+    /// not confirmed.
+    /// </summary>
     public async Task<int?> HearAsync(Greeting greeting)
     {
         Task changed;
@@ -75,61 +90,113 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
     {
         while (read.WantsTurn && !TryTakeTurn(read.Silo, out var changed))
             await changed.WaitAsync(WriteTurn, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return await DecideAsync<TableAnswer>(record => (new TableAnswer(record.Table, record.Table.Silos.Where(row => row.Status != SiloStatus.Dead)
-            .ToDictionary(row => row.Silo, row => _roll.SilenceOf(row.Silo), StringComparer.Ordinal)), null));
+        return await DecideAsync<TableAnswer>(record =>
+            (
+                new TableAnswer(
+                    record.Table,
+                    record
+                        .Table.Silos.Where(row => row.Status != SiloStatus.Dead)
+                        .ToDictionary(row => row.Silo, row => _roll.SilenceOf(row.Silo), StringComparer.Ordinal)
+                ),
+                null
+            )
+        );
     }
 
-    public Task<Verdict?> WriteRowAsync(RowWrite write) => DecideAsync(record =>
-        _roll.Write(record.Table, write) is { } table ? (Verdict.Done, record with { Table = table }) : (new Verdict(VerdictKind.Refused), null));
+    public Task<Verdict?> WriteRowAsync(RowWrite write) =>
+        DecideAsync(record =>
+            _roll.Write(record.Table, write) is { } table
+                ? (Verdict.Done, record with { Table = table })
+                : (new Verdict(VerdictKind.Refused), null)
+        );
 
-    public Task<Verdict?> EnterAsync(Entrance entrance) => DecideAsync(record =>
-    {
-        var (verdict, table) = _roll.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
-        return (verdict, table is null ? null : record with { Table = table });
-    });
+    public Task<Verdict?> EnterAsync(Entrance entrance) =>
+        DecideAsync(record =>
+        {
+            var (verdict, table) = _roll.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
+            return (verdict, table is null ? null : record with { Table = table });
+        });
 
-    /// <summary>Returns the valid tokens after the change. A token is not added while there are <see cref="JoinTokenLimits.MaxTokens"/>.</summary>
-    public Task<JoinTokenInfo[]?> ChangeTokensAsync(TokenChange change) => DecideAsync(record =>
-    {
-        var tokens = record.Tokens.Where(token => token.Info.ExpiresAt > time.GetUtcNow() && token.Info.Id != change.Remove).ToList();
-        if (change.Add is { } added && tokens.Count < JoinTokenLimits.MaxTokens && !tokens.Exists(token => token.Info.Id == added.Info.Id))
-            tokens.Add(added);
-        return (tokens.Select(token => token.Info).ToArray(), tokens.SequenceEqual(record.Tokens) ? null : record with { Tokens = tokens });
-    });
+    /// <summary>
+    /// Returns the valid tokens after the change. A token is not added while there are
+    /// <see cref="JoinTokenLimits.MaxTokens"/>.
+    /// </summary>
+    public Task<JoinTokenInfo[]?> ChangeTokensAsync(TokenChange change) =>
+        DecideAsync(record =>
+        {
+            var tokens = record
+                .Tokens.Where(token => token.Info.ExpiresAt > time.GetUtcNow() && token.Info.Id != change.Remove)
+                .ToList();
+            if (
+                change.Add is { } added
+                && tokens.Count < JoinTokenLimits.MaxTokens
+                && !tokens.Exists(token => token.Info.Id == added.Info.Id)
+            )
+                tokens.Add(added);
+            return (
+                tokens.Select(token => token.Info).ToArray(),
+                tokens.SequenceEqual(record.Tokens) ? null : record with { Tokens = tokens }
+            );
+        });
 
     /// <summary>An order without a token comes from a node that has shown a valid certificate.</summary>
     public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order)
     {
         if (order.Token is not null && _record is { } known && value.IsConfirmed && !IsValid(known, order.Token))
             return new CertificateAnswer(Verdict.BadToken); // anybody can send this, so it must not take a turn
-        if (await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null)) is not { } verdict)
+        if (
+            await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null))
+            is not { } verdict
+        )
             return null;
         if (verdict.Kind != VerdictKind.Done)
             return new CertificateAnswer(verdict);
         try
         {
-            var certificate = _record!.Authority.Issue(order.Sender.Node, order.PublicKey, order.Hosts, time.GetUtcNow());
+            var certificate = _record!.Authority.Issue(
+                order.Sender.Node,
+                order.PublicKey,
+                order.Hosts,
+                time.GetUtcNow()
+            );
             if (order.Token is { } token)
                 MembershipLog.Admitted(logger, order.Sender.Node, JoinToken.Parse(token)!.Id);
-            return new CertificateAnswer(verdict, certificate, _record.Founder, addresses.Entries, _record.Region, _record.FirstRegion);
+            return new CertificateAnswer(
+                verdict,
+                certificate,
+                _record.Founder,
+                addresses.Entries,
+                _record.Region,
+                _record.FirstRegion
+            );
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
-            return new CertificateAnswer(new Verdict(VerdictKind.Refused, $"no certificate can be made for this key and these host names: {exception.Message}"));
+            return new CertificateAnswer(
+                new Verdict(
+                    VerdictKind.Refused,
+                    $"no certificate can be made for this key and these host names: {exception.Message}"
+                )
+            );
         }
     }
 
     /// <summary>Tells a newcomer whether it founds the group of its region.</summary>
-    public Task<ClaimAnswer?> DecideClaimAsync(RegionClaim claim) => DecideAsync(record => RegionRules.Decide(record, claim, addresses.Entries));
+    public Task<ClaimAnswer?> DecideClaimAsync(RegionClaim claim) =>
+        DecideAsync(record => RegionRules.Decide(record, claim, addresses.Entries));
 
-    /// <summary>Requests under way may still use the semaphore. It needs no disposal while nobody asks for its wait handle.</summary>
+    /// <summary>
+    /// Requests under way may still use the semaphore. It needs no disposal while nobody asks for its wait handle.
+    /// </summary>
     public void Dispose()
     {
         lock (_gate)
             _changed.TrySetResult();
     }
 
-    /// <summary>A new name goes into the address book at once, so that the next newcomer cannot take it for another region.</summary>
+    /// <summary>
+    /// A new name goes into the address book at once, so that the next newcomer cannot take it for another region.
+    /// </summary>
     private Verdict Admit(ClusterRecord record, CertificateOrder order)
     {
         if (!IsValid(record, order.Token!))
@@ -138,22 +205,38 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         if (!SettingRules.IsName(sender.Node))
             return new Verdict(VerdictKind.Refused, "the node's name is invalid");
         var known = Array.Find(addresses.Entries, entry => entry.Node == sender.Node);
-        if ((RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _roll.FindRival(sender)) is { } objection)
+        if (
+            (RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _roll.FindRival(sender)) is
+            { } objection
+        )
             return objection;
         if (known is null && record.Region is not null)
-            addresses.Merge([new NodeAddress(sender.Node, sender.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), sender.Region ?? record.Region)]);
+            addresses.Merge([
+                new NodeAddress(
+                    sender.Node,
+                    sender.Address,
+                    time.GetUtcNow().ToUnixTimeMilliseconds(),
+                    sender.Region ?? record.Region
+                ),
+            ]);
         return Verdict.Done;
     }
 
     private bool IsValid(ClusterRecord record, string text) =>
-        JoinToken.Parse(text) is { } token && record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow());
+        JoinToken.Parse(text) is { } token
+        && record.Tokens.Any(stored => token.Matches(stored) && stored.Info.ExpiresAt > time.GetUtcNow());
 
     private bool TryTakeTurn(string silo, out Task changed)
     {
         lock (_gate)
         {
             changed = _changed.Task;
-            if (_writer is var (other, since) && other != silo && time.GetElapsedTime(since) < WriteTurn && !value.IsOver)
+            if (
+                _writer is var (other, since)
+                && other != silo
+                && time.GetElapsedTime(since) < WriteTurn
+                && !value.IsOver
+            )
                 return false;
             _writer = (silo, time.GetTimestamp());
             return true;
@@ -168,9 +251,17 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
                 return;
         }
 
-        var buried = await DecideAsync(record => _roll.BurySilent(record.Table, time.GetUtcNow().UtcDateTime) is { } table
-            ? (table.Silos.Where(row => record.Table.Find(row.Silo)!.Status != row.Status).ToList(), record with { Table = table })
-            : ([], null));
+        var buried = await DecideAsync(record =>
+            _roll.BurySilent(record.Table, time.GetUtcNow().UtcDateTime) is { } table
+                ? (
+                    table.Silos.Where(row => record.Table.Find(row.Silo)!.Status != row.Status).ToList(),
+                    record with
+                    {
+                        Table = table,
+                    }
+                )
+                : ([], null)
+        );
         foreach (var row in buried ?? [])
             MembershipLog.Buried(logger, row.SiloName, row.Silo);
     }
@@ -180,7 +271,9 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         var voters = value.Voters;
         ReplicaDescriptor[]? wanted;
         lock (_gate)
-            wanted = voters.IsJoint ? voters.Voters : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters, stateOf));
+            wanted = voters.IsJoint
+                ? voters.Voters
+                : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters, stateOf));
         if (wanted is null)
             return;
         var names = string.Join(", ", wanted.Select(voter => voter.Node));
@@ -202,7 +295,9 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         }
     }
 
-    /// <param name="decide">Runs under the gate. Returns the answer, and the record to store before it is given; null for none.</param>
+    /// <param name="decide">
+    /// Runs under the gate. Returns the answer, and the record to store before it is given; null for none.
+    /// </param>
     private async Task<T?> DecideAsync<T>(Func<ClusterRecord, (T Answer, ClusterRecord? Next)> decide)
         where T : class
     {
@@ -223,7 +318,10 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         }
     }
 
-    /// <summary>The first leader stores the first value. Its file is deleted before anybody can join, so no second group can begin with it later.</summary>
+    /// <summary>
+    /// The first leader stores the first value. Its file is deleted before anybody can join, so no second group can
+    /// begin with it later.
+    /// </summary>
     private async Task<ClusterRecord?> ReadAsync()
     {
         var read = await value.ReadAsync();
@@ -232,7 +330,10 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         if (!read.Found)
         {
             if (directory.Founding is { } founding)
-                await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(founding.Record, FileJson.Default.ClusterRecord), Timestamp.Zero);
+                await value.WriteAsync(
+                    JsonSerializer.SerializeToUtf8Bytes(founding.Record, FileJson.Default.ClusterRecord),
+                    Timestamp.Zero
+                );
             return null;
         }
 
@@ -241,7 +342,14 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
         if (read.Version != _version)
         {
             var record = JsonSerializer.Deserialize(read.Value.Span, FileJson.Default.ClusterRecord)!;
-            Publish(record.Format == ClusterRecord.CurrentFormat ? record : throw new InvalidDataException($"a newer version wrote format {record.Format}; upgrade this node"), read.Version);
+            Publish(
+                record.Format == ClusterRecord.CurrentFormat
+                    ? record
+                    : throw new InvalidDataException(
+                        $"a newer version wrote format {record.Format}; upgrade this node"
+                    ),
+                read.Version
+            );
         }
 
         return _record;
@@ -249,7 +357,10 @@ internal sealed class GroupLeader(ValueLeader value, string node, ClusterDirecto
 
     private async Task<bool> TryStoreAsync(ClusterRecord record)
     {
-        var written = await value.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(record, FileJson.Default.ClusterRecord), _version);
+        var written = await value.WriteAsync(
+            JsonSerializer.SerializeToUtf8Bytes(record, FileJson.Default.ClusterRecord),
+            _version
+        );
         if (written.Failure is null)
             Publish(record, written.Version);
         return written.Failure is null;

@@ -12,7 +12,11 @@ internal static partial class MembershipLog
     [LoggerMessage(9102, LogLevel.Information, "node {Node} leads the membership group")]
     public static partial void Leader(ILogger logger, string node);
 
-    [LoggerMessage(9103, LogLevel.Warning, "this node finds no leader of the membership group, which needs a majority of its voters; {Problems}")]
+    [LoggerMessage(
+        9103,
+        LogLevel.Warning,
+        "this node finds no leader of the membership group, which needs a majority of its voters; {Problems}"
+    )]
     public static partial void NoLeader(ILogger logger, string problems);
 
     [LoggerMessage(9104, LogLevel.Information, "the voters of the membership group are {Voters}")]
@@ -24,13 +28,25 @@ internal static partial class MembershipLog
     [LoggerMessage(9106, LogLevel.Information, "this node has a new certificate, valid until {End:u}")]
     public static partial void Renewed(ILogger logger, DateTimeOffset end);
 
-    [LoggerMessage(9107, LogLevel.Warning, "this node cannot renew its certificate, which is valid until {End:u}: {Reason}")]
+    [LoggerMessage(
+        9107,
+        LogLevel.Warning,
+        "this node cannot renew its certificate, which is valid until {End:u}: {Reason}"
+    )]
     public static partial void NotRenewed(ILogger logger, DateTimeOffset end, string reason);
 
-    [LoggerMessage(9108, LogLevel.Error, "this node's replica of the membership group is damaged, and begins anew; the old files are in {Path}: {Reason}")]
+    [LoggerMessage(
+        9108,
+        LogLevel.Error,
+        "this node's replica of the membership group is damaged, and begins anew; the old files are in {Path}: {Reason}"
+    )]
     public static partial void Damaged(ILogger logger, string path, string reason);
 
-    [LoggerMessage(9109, LogLevel.Error, "this node cannot use its files of the membership group, and tries again: {Reason}")]
+    [LoggerMessage(
+        9109,
+        LogLevel.Error,
+        "this node cannot use its files of the membership group, and tries again: {Reason}"
+    )]
     public static partial void FilesFailed(ILogger logger, string reason);
 
     [LoggerMessage(9110, LogLevel.Warning, "the leader of the membership group failed, and tries again: {Reason}")]

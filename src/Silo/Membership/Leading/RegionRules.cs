@@ -6,7 +6,10 @@ using GrainDb.Silo.Membership.Wire;
 
 namespace GrainDb.Silo.Membership.Leading;
 
-/// <summary>What a leader decides about regions: whether a newcomer may be in the region that it names, and which node founds the group of a new one.</summary>
+/// <summary>
+/// What a leader decides about regions: whether a newcomer may be in the region that it names, and which node founds
+/// the group of a new one.
+/// </summary>
 internal static class RegionRules
 {
     /// <summary>Null if nothing speaks against the newcomer's region.</summary>
@@ -19,36 +22,73 @@ internal static class RegionRules
         if (record.Region is null)
             return null;
         if (newcomer.Region is null && record.Region != Settings.Region.Default)
-            return Refuse($"this cluster has regions, such as {record.Region}; name the region of node {newcomer.Node} with {Settings.Region.Option}");
+            return Refuse(
+                $"this cluster has regions, such as {record.Region}; "
+                    + $"name the region of node {newcomer.Node} with {Settings.Region.Option}"
+            );
         var region = newcomer.Region ?? record.Region;
         if (!SettingRules.IsName(region))
             return Refuse("the name of the node's region is invalid");
         return known?.Region is { } other && other != region && state != NodeState.Removed
-            ? Refuse($"region {other} has a node {newcomer.Node}; each node of the database needs a name of its own ({Settings.Node.Option})")
+            ? Refuse(
+                $"region {other} has a node {newcomer.Node}; "
+                    + $"each node of the database needs a name of its own ({Settings.Node.Option})"
+            )
             : null;
     }
 
-    /// <summary>The first claim for a region wins, and wins again whenever it is repeated. All other nodes are sent to the winner's group.</summary>
+    /// <summary>
+    /// The first claim for a region wins, and wins again whenever it is repeated. All other nodes are sent to the
+    /// winner's group.
+    /// </summary>
     /// <param name="record">The record of the leader's group.</param>
     /// <param name="claim">The claim.</param>
     /// <param name="addresses">The leader's address book.</param>
     /// <returns>The answer, and the record to store before it is given; null for none.</returns>
-    public static (ClaimAnswer Answer, ClusterRecord? Next) Decide(ClusterRecord record, RegionClaim claim, IEnumerable<NodeAddress> addresses)
+    public static (ClaimAnswer Answer, ClusterRecord? Next) Decide(
+        ClusterRecord record,
+        RegionClaim claim,
+        IEnumerable<NodeAddress> addresses
+    )
     {
         if (record.Region is null || record.Region == claim.Region)
             return (new ClaimAnswer(Verdict.Done), null);
         if (record.Region != record.FirstRegion)
-            return (new ClaimAnswer(new Verdict(VerdictKind.Wait, $"only region {record.FirstRegion} founds regions")), null);
+            return (
+                new ClaimAnswer(new Verdict(VerdictKind.Wait, $"only region {record.FirstRegion} founds regions")),
+                null
+            );
         var winner = record.Claims?.FirstOrDefault(other => other.Region == claim.Region);
         if (winner is null || winner == claim)
         {
-            var first = record with { Region = claim.Region, Claims = null, Tokens = [], Table = MembershipTableContent.Empty("") };
-            return (new ClaimAnswer(Verdict.Done, first), winner is null ? record with { Claims = [.. record.Claims ?? [], claim] } : null);
+            var first = record with
+            {
+                Region = claim.Region,
+                Claims = null,
+                Tokens = [],
+                Table = MembershipTableContent.Empty(""),
+            };
+            return (
+                new ClaimAnswer(Verdict.Done, first),
+                winner is null ? record with { Claims = [.. record.Claims ?? [], claim] } : null
+            );
         }
 
-        var isLost = winner.Node == claim.Node && !addresses.Any(entry => entry.Region == claim.Region && entry.Node != claim.Node);
-        return (new ClaimAnswer(!isLost ? Verdict.Done : Refuse($"the membership of region {claim.Region} was only on the former disk of node {claim.Node}. "
-            + $"Restore that disk; or remove the node from the database, and let it join with a new {Settings.Region.Option}")), null);
+        var isLost =
+            winner.Node == claim.Node
+            && !addresses.Any(entry => entry.Region == claim.Region && entry.Node != claim.Node);
+        return (
+            new ClaimAnswer(
+                !isLost
+                    ? Verdict.Done
+                    : Refuse(
+                        $"the membership of region {claim.Region} was only on the former disk of node {claim.Node}. "
+                            + "Restore that disk; or remove the node from the database, "
+                            + $"and let it join with a new {Settings.Region.Option}"
+                    )
+            ),
+            null
+        );
     }
 
     private static Verdict Refuse(string reason) => new(VerdictKind.Refused, reason);

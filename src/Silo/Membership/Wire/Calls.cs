@@ -10,16 +10,21 @@ namespace GrainDb.Silo.Membership.Wire;
 /// <param name="Seconds">After so long without an answer the caller closes its connection.</param>
 internal sealed record Call<TRequest, TAnswer>(string Path, double Seconds)
 {
-    public JsonTypeInfo<TRequest> Request { get; } = (JsonTypeInfo<TRequest>)WireJson.Default.GetTypeInfo(typeof(TRequest))!;
+    public JsonTypeInfo<TRequest> Request { get; } =
+        (JsonTypeInfo<TRequest>)WireJson.Default.GetTypeInfo(typeof(TRequest))!;
 
-    public JsonTypeInfo<TAnswer> Answer { get; } = (JsonTypeInfo<TAnswer>)WireJson.Default.GetTypeInfo(typeof(TAnswer))!;
+    public JsonTypeInfo<TAnswer> Answer { get; } =
+        (JsonTypeInfo<TAnswer>)WireJson.Default.GetTypeInfo(typeof(TAnswer))!;
 }
 
 /// <summary>All requests to a cluster port. docs/protocols/membership.md tells who sends them.</summary>
 internal static class Calls
 {
-    /// <summary>The path and the protocol of the request that turns a connection into a link between two regions.</summary>
-    public const string LinkPath = "/1/link", LinkProtocol = "graindb-link";
+    /// <summary>
+    /// The path and the protocol of the request that turns a connection into a link between two regions.
+    /// </summary>
+    public const string LinkPath = "/1/link",
+        LinkProtocol = "graindb-link";
 
     // For anybody. The first one answers the authority's certificate.
     public static readonly Call<string, string> Authority = new("/1/authority", 5);

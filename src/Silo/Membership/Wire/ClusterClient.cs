@@ -12,8 +12,8 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership.Wire;
 
 /// <summary>
-/// Calls the cluster ports of other nodes. A call without an answer closes its connection, and a connection that does not come about at once is tried anew.
-/// So no call waits for TCP's growing pauses after a cut.
+/// Calls the cluster ports of other nodes. A call without an answer closes its connection, and a connection that does
+/// not come about at once is tried anew. So no call waits for TCP's growing pauses after a cut.
 /// </summary>
 internal sealed class ClusterClient : IDisposable
 {
@@ -26,17 +26,22 @@ internal sealed class ClusterClient : IDisposable
 
     private readonly HttpClient _http;
 
-    private ClusterClient(SslClientAuthenticationOptions tls) => _http = new HttpClient(new SocketsHttpHandler
-    {
-        SslOptions = tls,
-        UseProxy = false,
-        AllowAutoRedirect = false,
-        ActivityHeadersPropagator = null,
-        ConnectCallback = (context, cancellationToken) => ConnectAsync(context.DnsEndPoint, cancellationToken),
-        ConnectTimeout = TimeSpan.FromSeconds(10),
-        PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), // before the other side closes it
-    })
-    { MaxResponseContentBufferSize = MaxAnswerBytes };
+    private ClusterClient(SslClientAuthenticationOptions tls) =>
+        _http = new HttpClient(
+            new SocketsHttpHandler
+            {
+                SslOptions = tls,
+                UseProxy = false,
+                AllowAutoRedirect = false,
+                ActivityHeadersPropagator = null,
+                ConnectCallback = (context, cancellationToken) => ConnectAsync(context.DnsEndPoint, cancellationToken),
+                ConnectTimeout = TimeSpan.FromSeconds(10),
+                PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), // before the other side closes it
+            }
+        )
+        {
+            MaxResponseContentBufferSize = MaxAnswerBytes,
+        };
 
     /// <summary>A client that talks only to nodes of one cluster.</summary>
     /// <param name="trust">The cluster.</param>
@@ -44,8 +49,15 @@ internal sealed class ClusterClient : IDisposable
     public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own) => new(TlsOf(trust, own));
 
     /// <summary>Opens a connection to a node, and upgrades it to a link. The result is the bare TLS stream.</summary>
-    /// <exception cref="IOException">The connection does not come about, another node answers, or the node takes no links now.</exception>
-    public static async Task<Stream> OpenLinkAsync(ClusterTrust trust, Func<NodeCertificate>? own, NodeAddress to, CancellationToken cancellationToken)
+    /// <exception cref="IOException">
+    /// The connection does not come about, another node answers, or the node takes no links now.
+    /// </exception>
+    public static async Task<Stream> OpenLinkAsync(
+        ClusterTrust trust,
+        Func<NodeCertificate>? own,
+        NodeAddress to,
+        CancellationToken cancellationToken
+    )
     {
         var (url, tls) = (new Uri($"https://{to.Address}"), TlsOf(trust, own));
         tls.TargetHost = "graindb"; // required, and not compared
@@ -56,8 +68,17 @@ internal sealed class ClusterClient : IDisposable
             await stream.AuthenticateAsClientAsync(tls, cancellationToken);
             if (NodeCertificate.NodeOf((X509Certificate2)stream.RemoteCertificate!) is var other && other != to.Node)
                 throw new IOException($"node {other} answers at {to.Address}, not node {to.Node}");
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"GET {Calls.LinkPath} HTTP/1.1\r\nHost: graindb\r\nConnection: Upgrade\r\nUpgrade: {Calls.LinkProtocol}\r\n\r\n"), cancellationToken);
-            if (await ReadStatusLineAsync(stream, cancellationToken) is var status && !status.StartsWith("HTTP/1.1 101 ", StringComparison.Ordinal))
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes(
+                    $"GET {Calls.LinkPath} HTTP/1.1\r\nHost: graindb\r\nConnection: Upgrade\r\n"
+                        + $"Upgrade: {Calls.LinkProtocol}\r\n\r\n"
+                ),
+                cancellationToken
+            );
+            if (
+                await ReadStatusLineAsync(stream, cancellationToken) is var status
+                && !status.StartsWith("HTTP/1.1 101 ", StringComparison.Ordinal)
+            )
                 throw new IOException($"node {to.Node} at {to.Address} takes no link: {status}");
             var link = stream;
             stream = null;
@@ -76,28 +97,52 @@ internal sealed class ClusterClient : IDisposable
         }
     }
 
-    /// <summary>A client that believes any server. It may only ask for the authority, which the caller checks by its fingerprint.</summary>
-    public static ClusterClient Unchecked() => new(new SslClientAuthenticationOptions
-    {
-        RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
-        CertificateChainPolicy = new() { DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck },
-    });
+    /// <summary>
+    /// A client that believes any server. It may only ask for the authority, which the caller checks by its
+    /// fingerprint.
+    /// </summary>
+    public static ClusterClient Unchecked() =>
+        new(
+            new SslClientAuthenticationOptions
+            {
+                RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
+                CertificateChainPolicy = new()
+                {
+                    DisableCertificateDownloads = true,
+                    RevocationMode = X509RevocationMode.NoCheck,
+                },
+            }
+        );
 
     /// <summary>Never throws, and continues on the thread pool.</summary>
     /// <returns>The answer; or null and why there is none. The request may then have been carried out.</returns>
     public async Task<(TAnswer? Answer, string Problem)> TryAsync<TRequest, TAnswer>(
-        string address, Call<TRequest, TAnswer> call, TRequest request, CancellationToken cancellationToken)
+        string address,
+        Call<TRequest, TAnswer> call,
+        TRequest request,
+        CancellationToken cancellationToken
+    )
         where TAnswer : class
     {
         var asking = AskAsync(address, call, request, cancellationToken);
-        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // callers wait for disks, which a socket's thread must not
-        return asking.IsCompletedSuccessfully ? await asking : (null, asking.Exception?.GetBaseException().Message ?? "no answer in time");
+        await ((Task)asking).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
+        // Callers wait for disks, which a socket's thread must not.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return asking.IsCompletedSuccessfully
+            ? await asking
+            : (null, asking.Exception?.GetBaseException().Message ?? "no answer in time");
     }
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<(TAnswer?, string)> AskAsync<TRequest, TAnswer>(string address, Call<TRequest, TAnswer> call, TRequest request, CancellationToken cancellationToken)
+    private async Task<(TAnswer?, string)> AskAsync<TRequest, TAnswer>(
+        string address,
+        Call<TRequest, TAnswer> call,
+        TRequest request,
+        CancellationToken cancellationToken
+    )
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         patience.CancelAfter(TimeSpan.FromSeconds(call.Seconds));
@@ -106,7 +151,10 @@ internal sealed class ClusterClient : IDisposable
         using var response = await _http.PostAsync(new Uri($"https://{address}{call.Path}"), content, patience.Token);
         return response.StatusCode switch
         {
-            HttpStatusCode.OK => (JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(patience.Token), call.Answer), ""),
+            HttpStatusCode.OK => (
+                JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(patience.Token), call.Answer),
+                ""
+            ),
             HttpStatusCode.ServiceUnavailable => (default, "it knows no leader of the membership group"),
             var status => (default, $"it answers with status {(int)status}"),
         };
@@ -114,14 +162,19 @@ internal sealed class ClusterClient : IDisposable
 
     private static SslClientAuthenticationOptions TlsOf(ClusterTrust trust, Func<NodeCertificate>? own)
     {
-        var tls = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, errors) => ClusterTrust.Accepts(errors) };
+        var tls = new SslClientAuthenticationOptions
+        {
+            RemoteCertificateValidationCallback = (_, _, _, errors) => ClusterTrust.Accepts(errors),
+        };
         if (own is not null)
             tls.LocalCertificateSelectionCallback = (_, _, _, _, _) => own().Certificate;
         trust.Apply(tls);
         return tls;
     }
 
-    /// <summary>Reads the head of an answer byte by byte, because the first bytes of the link may follow it at once.</summary>
+    /// <summary>
+    /// Reads the head of an answer byte by byte, because the first bytes of the link may follow it at once.
+    /// </summary>
     private static async Task<string> ReadStatusLineAsync(Stream stream, CancellationToken cancellationToken)
     {
         var head = new byte[MaxHeadBytes];

@@ -11,10 +11,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace GrainDb.Silo.Membership.Wire;
 
 /// <summary>
-/// A node's cluster port: a web server without Orleans, because it must answer before a silo is up and after it is down. A caller without a certificate reaches
-/// only the calls that are open to anybody. One with a certificate that is not valid in this cluster gets no connection.
+/// A node's cluster port: a web server without Orleans, because it must answer before a silo is up and after it is
+/// down. A caller without a certificate reaches only the calls that are open to anybody. One with a certificate that is
+/// not valid in this cluster gets no connection.
 /// </summary>
-internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own, ILoggerFactory logging) : IHttpApplication<HttpContext>, IAsyncDisposable
+internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own, ILoggerFactory logging)
+    : IHttpApplication<HttpContext>,
+        IAsyncDisposable
 {
     private const int MaxConnections = 4096;
     private const int MaxOpenRequestBytes = 128 << 10;
@@ -35,23 +38,44 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
 
     /// <summary>Takes links from other nodes.</summary>
     /// <param name="listener">Returns the function that serves a link until its end; null while there is none.</param>
-    public void MapLinks(Func<Func<Stream, Task>?> listener) => _calls.Add(Calls.LinkPath, (false, context => UpgradeAsync(context, listener())));
+    public void MapLinks(Func<Func<Stream, Task>?> listener) =>
+        _calls.Add(Calls.LinkPath, (false, context => UpgradeAsync(context, listener())));
 
-    /// <summary>Starts only the server of a web application. Its host would take the signals of the process, and count these requests among those of clients.</summary>
+    /// <summary>
+    /// Starts only the server of a web application. Its host would take the signals of the process, and count these
+    /// requests among those of clients.
+    /// </summary>
     public async Task StartAsync(IPEndPoint endpoint)
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production }
+        );
         builder.Services.AddSingleton(logging);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (false, Patience, MaxOpenRequestBytes);
-            (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (MaxConnections, MaxConnections);
-            kestrel.Listen(endpoint, listen =>
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
             {
-                listen.Protocols = HttpProtocols.Http1;
-                listen.UseHttps(new TlsHandshakeCallbackOptions { HandshakeTimeout = Patience, OnConnection = _ => new(NewTlsOptions()) });
+                (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (
+                    false,
+                    Patience,
+                    MaxOpenRequestBytes
+                );
+                (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (
+                    MaxConnections,
+                    MaxConnections
+                );
+                kestrel.Listen(endpoint, listen =>
+                {
+                    listen.Protocols = HttpProtocols.Http1;
+                    listen.UseHttps(
+                        new TlsHandshakeCallbackOptions
+                        {
+                            HandshakeTimeout = Patience,
+                            OnConnection = _ => new(NewTlsOptions()),
+                        }
+                    );
+                });
             });
-        });
         _services = builder.Build();
         await _services.Services.GetRequiredService<IServer>().StartAsync(this, CancellationToken.None);
     }
@@ -63,16 +87,17 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
             await _services.DisposeAsync();
     }
 
-    HttpContext IHttpApplication<HttpContext>.CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+    HttpContext IHttpApplication<HttpContext>.CreateContext(IFeatureCollection contextFeatures) =>
+        new DefaultHttpContext(contextFeatures);
 
-    void IHttpApplication<HttpContext>.DisposeContext(HttpContext context, Exception? exception)
-    {
-    }
+    void IHttpApplication<HttpContext>.DisposeContext(HttpContext context, Exception? exception) { }
 
     Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
         // A connection can outlast the certificate with which it began.
-        var isNode = context.Connection.ClientCertificate is { } certificate && new DateTimeOffset(certificate.NotAfter) > TimeProvider.System.GetUtcNow();
+        var isNode =
+            context.Connection.ClientCertificate is { } certificate
+            && new DateTimeOffset(certificate.NotAfter) > TimeProvider.System.GetUtcNow();
         if (isNode)
             context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = MaxRequestBytes;
         if (_calls.TryGetValue(context.Request.Path.Value ?? "", out var call) && (isNode || call.IsOpen))
@@ -88,19 +113,25 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
         {
             ServerCertificateContext = own().Context,
             ClientCertificateRequired = true, // asks for one; the callback decides
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) => certificate is null || ClusterTrust.Accepts(errors),
+            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+                certificate is null || ClusterTrust.Accepts(errors),
         };
         trust.Apply(tls);
         return tls;
     }
 
-    /// <summary>After an upgrade Kestrel limits neither the size nor the pace of what it reads. A link has its own rule for silence, so writes get no limit either.</summary>
+    /// <summary>
+    /// After an upgrade Kestrel limits neither the size nor the pace of what it reads. A link has its own rule for
+    /// silence, so writes get no limit either.
+    /// </summary>
     private static async Task UpgradeAsync(HttpContext context, Func<Stream, Task>? serve)
     {
         var upgrade = context.Features.GetRequiredFeature<IHttpUpgradeFeature>();
         if (serve is null || !upgrade.IsUpgradableRequest || context.Request.Headers.Upgrade != Calls.LinkProtocol)
         {
-            context.Response.StatusCode = serve is null ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status400BadRequest;
+            context.Response.StatusCode = serve is null
+                ? StatusCodes.Status503ServiceUnavailable
+                : StatusCodes.Status400BadRequest;
             return;
         }
 
@@ -111,19 +142,25 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
         {
             await serve(link);
         }
-        catch (Exception exception) when (exception is IOException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is IOException or OperationCanceledException or ObjectDisposedException)
         {
             // The other node connects again.
         }
     }
 
-    private static async Task HandleAsync<TRequest, TAnswer>(HttpContext context, Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
+    private static async Task HandleAsync<TRequest, TAnswer>(
+        HttpContext context,
+        Call<TRequest, TAnswer> call,
+        Func<TRequest, Task<TAnswer?>> answer
+    )
         where TAnswer : class
     {
         TRequest request;
         try
         {
-            request = await JsonSerializer.DeserializeAsync(context.Request.Body, call.Request, context.RequestAborted) ?? throw new JsonException();
+            request = await JsonSerializer.DeserializeAsync(context.Request.Body, call.Request, context.RequestAborted)
+                ?? throw new JsonException();
         }
         catch (Exception exception) when (exception is JsonException or IOException or OperationCanceledException)
         {

@@ -13,16 +13,28 @@ internal sealed class GroupTransport(ClusterClient client, AddressBook addresses
     /// <summary>Completes when the last notices of a leader that stops have arrived or failed.</summary>
     public Task Released => Task.WhenAll(_releases.Values);
 
-    public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => CallAsync(to, Calls.Promise, request);
+    public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+        CallAsync(to, Calls.Promise, request);
 
-    public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => CallAsync(to, Calls.Append, request);
+    public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+        CallAsync(to, Calls.Append, request);
 
-    public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => CallAsync(to, Calls.Fetch, request);
+    public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+        CallAsync(to, Calls.Fetch, request);
 
-    public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => CallAsync(to, Calls.Snapshot, chunk);
+    public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+        CallAsync(to, Calls.Snapshot, chunk);
 
-    public void Release(ReplicaDescriptor to, ReleaseNotice notice) => _releases[to.Node] = CallAsync(to, Calls.Release, notice);
+    public void Release(ReplicaDescriptor to, ReleaseNotice notice) =>
+        _releases[to.Node] = CallAsync(to, Calls.Release, notice);
 
-    private async Task<TAnswer?> CallAsync<TRequest, TAnswer>(ReplicaDescriptor to, Call<TRequest, TAnswer> call, TRequest request)
-        where TAnswer : class => addresses.Find(to.Node) is { } address ? (await client.TryAsync(address, call, request, CancellationToken.None)).Answer : null;
+    private async Task<TAnswer?> CallAsync<TRequest, TAnswer>(
+        ReplicaDescriptor to,
+        Call<TRequest, TAnswer> call,
+        TRequest request
+    )
+        where TAnswer : class =>
+        addresses.Find(to.Node) is { } address
+            ? (await client.TryAsync(address, call, request, CancellationToken.None)).Answer
+            : null;
 }

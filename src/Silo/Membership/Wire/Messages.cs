@@ -11,17 +11,28 @@ namespace GrainDb.Silo.Membership.Wire;
 /// <param name="Node">Its node.</param>
 /// <param name="Process">Drawn when the process started. It tells two processes of one name apart.</param>
 /// <param name="Address">Its cluster port.</param>
-/// <param name="Region">The region of its group; null if that has none. A newcomer names that of <c>--region</c>, if it was given.</param>
+/// <param name="Region">
+/// The region of its group; null if that has none. A newcomer names that of <c>--region</c>, if it was given.
+/// </param>
 internal sealed record Sender(string Node, Guid Process, string Address, string? Region = null);
 
 /// <summary>A node's heartbeat.</summary>
 /// <param name="Sender">The node.</param>
 /// <param name="Replica">Its replica of the group's value; null while it has none.</param>
 /// <param name="Silo">The silo that runs in its process; null while none does.</param>
-/// <param name="KnownVersion">The leader holds its answer for a moment while the table has this version; null for an answer at once.</param>
+/// <param name="KnownVersion">
+/// The leader holds its answer for a moment while the table has this version; null for an answer at once.
+/// </param>
 /// <param name="Addresses">Its address book; null if the receiver's was equal.</param>
 /// <param name="Digest">Of its address book.</param>
-internal sealed record Greeting(Sender Sender, Guid? Replica, string? Silo, int? KnownVersion, NodeAddress[]? Addresses, long Digest);
+internal sealed record Greeting(
+    Sender Sender,
+    Guid? Replica,
+    string? Silo,
+    int? KnownVersion,
+    NodeAddress[]? Addresses,
+    long Digest
+);
 
 /// <param name="Sender">The node that answers.</param>
 /// <param name="Version">The table's version; null unless that node leads the group.</param>
@@ -61,7 +72,13 @@ internal sealed record CertificateOrder(Sender Sender, byte[] PublicKey, IReadOn
 /// <param name="Region">The region of the leader's group.</param>
 /// <param name="FirstRegion">As in the <see cref="ClusterRecord"/>.</param>
 internal sealed record CertificateAnswer(
-    Verdict Verdict, string? Certificate = null, string? Founder = null, NodeAddress[]? Addresses = null, string? Region = null, string? FirstRegion = null);
+    Verdict Verdict,
+    string? Certificate = null,
+    string? Founder = null,
+    NodeAddress[]? Addresses = null,
+    string? Region = null,
+    string? FirstRegion = null
+);
 
 /// <summary>The answer to a <see cref="RegionClaim"/>.</summary>
 /// <param name="Verdict"><see cref="VerdictKind.Done"/> if the region has a founder now.</param>
@@ -79,7 +96,10 @@ internal sealed record Verdict(VerdictKind Kind, string Reason = "")
     public static readonly Verdict Done = new(VerdictKind.Done);
 
     /// <summary>The group does not know the token. The group of another region may.</summary>
-    public static readonly Verdict BadToken = new(VerdictKind.Refused, "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one");
+    public static readonly Verdict BadToken = new(
+        VerdictKind.Refused,
+        "the join token has expired, was revoked, or is wrong; `graindb tokens create` makes a new one"
+    );
 }
 
 internal enum VerdictKind
@@ -99,8 +119,14 @@ internal enum VerdictKind
     Refused,
 }
 
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true,
-    IgnoreReadOnlyProperties = true, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    IgnoreReadOnlyProperties = true,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true
+)]
 [JsonSerializable(typeof(Greeting))]
 [JsonSerializable(typeof(GreetingAnswer))]
 [JsonSerializable(typeof(TableRead))]

@@ -11,8 +11,8 @@ using GrainDb.Simulation.Networks;
 namespace GrainDb.Engine.Tests.Transactions.Model;
 
 /// <summary>
-/// Model ranges on three nodes, with recovery there as the product has it, and any number of nodes that coordinate, all in one thread and in
-/// virtual time: everything follows from the seed.
+/// Model ranges on three nodes, with recovery there as the product has it, and any number of nodes that coordinate, all
+/// in one thread and in virtual time: everything follows from the seed.
 /// </summary>
 internal sealed class ModelCluster
 {
@@ -54,7 +54,8 @@ internal sealed class ModelCluster
     public bool IsUnfinished => HasIntents || Ranges.Values.Any(range => range.Unsettled.Any());
 
     /// <summary>When a range decided to commit a transaction, alone or for others; null when none did.</summary>
-    public Timestamp? CommitOf(TransactionId transaction) => Ranges.Values.Select(range => range.CommitOf(transaction)).FirstOrDefault(commit => commit is not null);
+    public Timestamp? CommitOf(TransactionId transaction) =>
+        Ranges.Values.Select(range => range.CommitOf(transaction)).FirstOrDefault(commit => commit is not null);
 
     /// <summary>A node that coordinates.</summary>
     /// <param name="name">Its name.</param>
@@ -106,10 +107,12 @@ internal sealed class ModelCluster
     public void Put(string keyspace, string key, string value, TimeSpan? timeToLive = null) =>
         RangeOf(keyspace, key).Put(ModelKeyspace.Find(keyspace)!.Route(key), Encoding.UTF8.GetBytes(value), timeToLive);
 
-    public IReadOnlyList<ModelVersion> Versions(string keyspace, string key) => RangeOf(keyspace, key).Versions(ModelKeyspace.Find(keyspace)!.Route(key));
+    public IReadOnlyList<ModelVersion> Versions(string keyspace, string key) =>
+        RangeOf(keyspace, key).Versions(ModelKeyspace.Find(keyspace)!.Route(key));
 
     /// <summary>The newest value of a key; null when there is none.</summary>
-    public string? Newest(string keyspace, string key) => Versions(keyspace, key) is [.., { Value: { } value }] ? Encoding.UTF8.GetString(value) : null;
+    public string? Newest(string keyspace, string key) =>
+        Versions(keyspace, key) is [.., { Value: { } value }] ? Encoding.UTF8.GetString(value) : null;
 
     public ModelRange RangeOf(string keyspace, string key)
     {
@@ -140,7 +143,13 @@ internal sealed class ModelCluster
                     _ = RecoverAsync(request, at);
             }
 
-            foreach (var (range, id, (at, others)) in here.SelectMany(range => range.Unsettled, (range, commit) => (range, commit.Key, commit.Value)).ToList())
+            foreach (
+                var (range, id, (at, others)) in here.SelectMany(
+                        range => range.Unsettled,
+                        (range, commit) => (range, commit.Key, commit.Value)
+                    )
+                    .ToList()
+            )
             {
                 if (at.Add(SettlePatience) < node.Context.Clock.Now() && finishing.Add(id))
                     _ = FinishAsync(new Resolution(id, at), others, range.Descriptor.Id);
@@ -149,7 +158,13 @@ internal sealed class ModelCluster
 
         async Task RecoverAsync(RangePrepare request, Timestamp at)
         {
-            await recovery.RecoverAsync(request.Work.Transaction, request.Participants, request.Work.Deadline, at, TimeSpan.FromSeconds(2));
+            await recovery.RecoverAsync(
+                request.Work.Transaction,
+                request.Participants,
+                request.Work.Deadline,
+                at,
+                TimeSpan.FromSeconds(2)
+            );
             underway.Remove(request.Work.Transaction);
         }
 
@@ -162,15 +177,34 @@ internal sealed class ModelCluster
 }
 
 /// <summary>One node of the model.</summary>
-internal sealed record ModelNode(SimulatedProcess Process, TimeProvider Time, CoordinatorContext Context, ModelRanges Reach)
+internal sealed record ModelNode(
+    SimulatedProcess Process,
+    TimeProvider Time,
+    CoordinatorContext Context,
+    ModelRanges Reach
+)
 {
-    public TransactionCoordinator Begin(IsolationLevel? isolation = IsolationLevel.Snapshot, bool readOnly = false, Timestamp asOf = default, TimeSpan? duration = null) =>
-        new(Context, Context.NewId(), new TransactionOptions(isolation, readOnly, asOf, duration ?? TransactionLimits.DefaultDuration));
+    public TransactionCoordinator Begin(
+        IsolationLevel? isolation = IsolationLevel.Snapshot,
+        bool readOnly = false,
+        Timestamp asOf = default,
+        TimeSpan? duration = null
+    ) =>
+        new(
+            Context,
+            Context.NewId(),
+            new TransactionOptions(isolation, readOnly, asOf, duration ?? TransactionLimits.DefaultDuration)
+        );
 
     /// <summary>One that only reads, as the product begins it.</summary>
     public async Task<TransactionCoordinator> BeginReadOnlyAsync(IsolationLevel isolation)
     {
-        var options = new TransactionOptions(isolation, ReadOnly: true, Timestamp.Zero, TransactionLimits.DefaultDuration);
+        var options = new TransactionOptions(
+            isolation,
+            ReadOnly: true,
+            Timestamp.Zero,
+            TransactionLimits.DefaultDuration
+        );
         options = await PresentSnapshot.NameAsync(Context, options, CancellationToken.None);
         return new TransactionCoordinator(Context, Context.NewId(), options);
     }

@@ -22,15 +22,18 @@ internal sealed record ModelVersion(Timestamp Commit, Timestamp Local, byte[]? V
 }
 
 /// <summary>
-/// One range as transactions see it: a linearizable object in memory that never fails, on a node with a clock of its own. It keeps every promise of
-/// <see cref="IKeyRange"/> in the simplest way, so that whatever goes wrong around it is the coordinator's doing.
+/// One range as transactions see it: a linearizable object in memory that never fails, on a node with a clock of its
+/// own. It keeps every promise of <see cref="IKeyRange"/> in the simplest way, so that whatever goes wrong around it is
+/// the coordinator's doing.
 /// </summary>
 internal sealed class ModelRange(RangeDescriptor descriptor, string node, HybridLogicalClock clock, TimeProvider time)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(2);
 
-    private readonly SortedDictionary<byte[], List<ModelVersion>> _keys = new(Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
+    private readonly SortedDictionary<byte[], List<ModelVersion>> _keys = new(
+        Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right))
+    );
     private readonly Dictionary<TransactionId, (RangePrepare Request, Timestamp At)> _intents = [];
     private readonly HashSet<TransactionId> _decided = [];
     private readonly Dictionary<TransactionId, Timestamp> _commits = [];
@@ -52,7 +55,8 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
     public Timestamp? CommitOf(TransactionId transaction) => _commits.TryGetValue(transaction, out var at) ? at : null;
 
     /// <summary>All versions of a key, oldest first.</summary>
-    public IReadOnlyList<ModelVersion> Versions(ReadOnlySpan<byte> key) => _keys.TryGetValue(key.ToArray(), out var versions) ? versions : [];
+    public IReadOnlyList<ModelVersion> Versions(ReadOnlySpan<byte> key) =>
+        _keys.TryGetValue(key.ToArray(), out var versions) ? versions : [];
 
     public IEnumerable<byte[]> Keys => _keys.Keys;
 
@@ -60,20 +64,48 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
     public Timestamp Put(byte[] key, byte[] value, TimeSpan? timeToLive = null)
     {
         var at = clock.Now();
-        Store(key, new ModelVersion(at, at, value, TransactionId.None) { ExpiresAt = timeToLive is { } life ? at.Add(life) : Timestamp.Zero });
+        Store(
+            key,
+            new ModelVersion(at, at, value, TransactionId.None)
+            {
+                ExpiresAt = timeToLive is { } life ? at.Add(life) : Timestamp.Zero,
+            }
+        );
         return at;
     }
 
     public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
-        if (await SettleAsync(request.AsOf, request.Reader!, key => key.Span.SequenceEqual(request.Key.Span)) is { } failure)
+        if (
+            await SettleAsync(request.AsOf, request.Reader!, key => key.Span.SequenceEqual(request.Key.Span)) is
+            { } failure
+        )
             return ReadResult.Failed(failure);
         if (UncertainAt(request.AsOf, request.Reader!, Versions(request.Key.Span)) is { IsZero: false } uncertain)
-            return new ReadResult { UncertainAt = uncertain, Clock = clock.Now(), ServedBy = ServedBy };
+            return new ReadResult
+            {
+                UncertainAt = uncertain,
+                Clock = clock.Now(),
+                ServedBy = ServedBy,
+            };
         var version = Versions(request.Key.Span).LastOrDefault(version => version.Commit <= request.AsOf);
         return version is { Value: { } value } && version.IsLiveAt(request.AsOf)
-            ? new ReadResult { Found = true, Version = version.Commit, Value = value, ExpiresAt = version.ExpiresAt, ReadTimestamp = request.AsOf, Clock = clock.Now(), ServedBy = ServedBy }
-            : new ReadResult { ReadTimestamp = request.AsOf, Clock = clock.Now(), ServedBy = ServedBy };
+            ? new ReadResult
+            {
+                Found = true,
+                Version = version.Commit,
+                Value = value,
+                ExpiresAt = version.ExpiresAt,
+                ReadTimestamp = request.AsOf,
+                Clock = clock.Now(),
+                ServedBy = ServedBy,
+            }
+            : new ReadResult
+            {
+                ReadTimestamp = request.AsOf,
+                Clock = clock.Now(),
+                ServedBy = ServedBy,
+            };
     }
 
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)
@@ -82,9 +114,16 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         if (await SettleAsync(request.AsOf, request.Reader!, key => IsIn(interval, key.Span)) is { } failure)
             return ScanResult.Failed(failure);
         var inside = _keys.Where(entry => IsIn(interval, entry.Key)).ToList();
-        var uncertain = inside.Select(entry => UncertainAt(request.AsOf, request.Reader!, entry.Value)).Aggregate(Timestamp.Zero, Timestamp.Later);
+        var uncertain = inside
+            .Select(entry => UncertainAt(request.AsOf, request.Reader!, entry.Value))
+            .Aggregate(Timestamp.Zero, Timestamp.Later);
         if (!uncertain.IsZero)
-            return new ScanResult { UncertainAt = uncertain, Clock = clock.Now(), ServedBy = ServedBy };
+            return new ScanResult
+            {
+                UncertainAt = uncertain,
+                Clock = clock.Now(),
+                ServedBy = ServedBy,
+            };
         if (request.Reverse)
             inside.Reverse();
         var items = new List<ScanItem>();
@@ -92,13 +131,24 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         {
             if (items.Count == request.Limit)
                 return Page(request.Reverse ? [.. key, 0] : key);
-            if (versions.LastOrDefault(version => version.Commit <= request.AsOf) is { Value: { } value } version && Passes(request.Filter, key))
+            if (
+                versions.LastOrDefault(version => version.Commit <= request.AsOf) is { Value: { } value } version
+                && Passes(request.Filter, key)
+            )
                 items.Add(new ScanItem(key, version.Commit, "", request.KeysOnly ? default : value));
         }
 
         return Page(null);
 
-        ScanResult Page(byte[]? resume) => new() { Items = items, ResumeKey = resume, ReadTimestamp = request.AsOf, Clock = clock.Now(), ServedBy = ServedBy };
+        ScanResult Page(byte[]? resume) =>
+            new()
+            {
+                Items = items,
+                ResumeKey = resume,
+                ReadTimestamp = request.AsOf,
+                Clock = clock.Now(),
+                ServedBy = ServedBy,
+            };
     }
 
     public async ValueTask<RangeCommitResult> CommitAsync(RangeCommit request)
@@ -136,11 +186,16 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
                 return RangeCommitResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "a clock is too far ahead"));
             var at = clock.Now();
             if (at > work.Deadline)
-                return RangeCommitResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline is over"));
+                return RangeCommitResult.Failed(
+                    Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline is over")
+                );
             if (HasExpired(work, at) || (!request.Before.IsZero && at >= request.Before))
                 return RangeCommitResult.Failed(Conflict(work, "something expired"));
             foreach (var write in work.Writes)
-                Store(write.Key.ToArray(), new ModelVersion(at, at, ValueOf(write), work.Transaction) { ExpiresAt = write.ExpiresAt });
+                Store(
+                    write.Key.ToArray(),
+                    new ModelVersion(at, at, ValueOf(write), work.Transaction) { ExpiresAt = write.ExpiresAt }
+                );
             _commits[work.Transaction] = at;
             if (request.Others.Length > 0)
                 _unsettled[work.Transaction] = (at, request.Others);
@@ -149,10 +204,15 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         }
     }
 
-    /// <summary>Who stands prepared elsewhere is answered as a range answers whose memory of commits is full: it knows those that are not settled.</summary>
+    /// <summary>
+    /// Who stands prepared elsewhere is answered as a range answers whose memory of commits is full: it knows those
+    /// that are not settled.
+    /// </summary>
     public RangeDecision Decide(RangeDecide request)
     {
-        if (request.IsPrepared ? _unsettled.ContainsKey(request.Transaction) : _commits.ContainsKey(request.Transaction))
+        if (
+            request.IsPrepared ? _unsettled.ContainsKey(request.Transaction) : _commits.ContainsKey(request.Transaction)
+        )
             return new RangeDecision { Outcome = _commits[request.Transaction] };
         if (_decided.Contains(request.Transaction) || clock.Now() > request.Deadline)
             return new RangeDecision { Outcome = Timestamp.Zero };
@@ -174,8 +234,16 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
                 return PrepareResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, "decided already"));
             if (IsCarriedOut(work.Idempotency, work.Transaction))
             {
-                if (time.GetElapsedTime(started) > Patience || _intents.Any(intent => intent.Key < work.Transaction && intent.Value.Request.Work.Idempotency?.Key == work.Idempotency!.Key))
-                    return PrepareResult.Failed(Failure.NotApplied(ErrorCode.IdempotencyInProgress, "another one carries the same request out"));
+                if (
+                    time.GetElapsedTime(started) > Patience
+                    || _intents.Any(intent =>
+                        intent.Key < work.Transaction
+                        && intent.Value.Request.Work.Idempotency?.Key == work.Idempotency!.Key
+                    )
+                )
+                    return PrepareResult.Failed(
+                        Failure.NotApplied(ErrorCode.IdempotencyInProgress, "another one carries the same request out")
+                    );
                 await Task.Delay(Look, time);
                 continue;
             }
@@ -213,7 +281,13 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         if (_intents.Remove(resolution.Transaction, out var intent) && !resolution.CommitTimestamp.IsZero)
         {
             foreach (var write in intent.Request.Work.Writes)
-                Store(write.Key.ToArray(), new ModelVersion(resolution.CommitTimestamp, intent.At, ValueOf(write), resolution.Transaction) { ExpiresAt = write.ExpiresAt });
+                Store(
+                    write.Key.ToArray(),
+                    new ModelVersion(resolution.CommitTimestamp, intent.At, ValueOf(write), resolution.Transaction)
+                    {
+                        ExpiresAt = write.ExpiresAt,
+                    }
+                );
             Stamp(intent.Request.Work, resolution.CommitTimestamp);
         }
 
@@ -227,17 +301,29 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
     {
         clock.TryReceive(request.UpTo);
         var started = time.GetTimestamp();
-        while (_intents.Values.Any(intent => intent.At <= request.UpTo && intent.Request.Work.Writes.Any(write => Reads(request, write.Key.Span))))
+        while (
+            _intents.Values.Any(intent =>
+                intent.At <= request.UpTo && intent.Request.Work.Writes.Any(write => Reads(request, write.Key.Span))
+            )
+        )
         {
             if (time.GetElapsedTime(started) > Patience)
                 return Failure.NotApplied(ErrorCode.Unavailable, "an intent stays");
             await Task.Delay(Look, time);
         }
 
-        var changed = _keys.Where(entry => Reads(request, entry.Key) && entry.Value.Exists(version => version.Commit > request.After && version.Commit <= request.UpTo)).ToList();
+        var changed = _keys
+            .Where(entry =>
+                Reads(request, entry.Key)
+                && entry.Value.Exists(version => version.Commit > request.After && version.Commit <= request.UpTo)
+            )
+            .ToList();
         return changed.Count == 0
             ? null
-            : Failure.NotApplied(ErrorCode.TransactionConflict, "it changed") with { Keys = [.. changed.Select(entry => new ConflictKey("", entry.Key))] };
+            : Failure.NotApplied(ErrorCode.TransactionConflict, "it changed") with
+            {
+                Keys = [.. changed.Select(entry => new ConflictKey("", entry.Key))],
+            };
     }
 
     private ServedBy ServedBy => new("local", descriptor.Id, node, ReplicaRole.Leader);
@@ -247,9 +333,16 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         if (clock.Now() > work.Deadline)
             return Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline is over");
         var changed = _keys
-            .Where(entry => entry.Value[^1].Commit > work.ReadTimestamp
-                && (Writes(work, entry.Key) || ReadsKey(work.ReadKeys, entry.Key) || work.ReadIntervals.Any(interval => IsIn(interval, entry.Key))))
-            .Select(entry => new ConflictKey("", entry.Key)).ToList();
+            .Where(entry =>
+                entry.Value[^1].Commit > work.ReadTimestamp
+                && (
+                    Writes(work, entry.Key)
+                    || ReadsKey(work.ReadKeys, entry.Key)
+                    || work.ReadIntervals.Any(interval => IsIn(interval, entry.Key))
+                )
+            )
+            .Select(entry => new ConflictKey("", entry.Key))
+            .ToList();
         if (changed.Count > 0)
             return Failure.NotApplied(ErrorCode.TransactionConflict, "something is newer") with { Keys = changed };
         foreach (var write in work.Writes)
@@ -267,16 +360,31 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         from intent in _intents
         where intent.Key != work.Transaction
         let other = intent.Value.Request.Work
-        where work.Writes.Any(write => Writes(other, write.Key.Span) || ReadsKey(other.ReadKeys, write.Key.Span) || other.ReadIntervals.Any(interval => IsIn(interval, write.Key.Span)))
-            || other.Writes.Any(write => ReadsKey(work.ReadKeys, write.Key.Span) || work.ReadIntervals.Any(interval => IsIn(interval, write.Key.Span)))
+        where
+            work.Writes.Any(write =>
+                Writes(other, write.Key.Span)
+                || ReadsKey(other.ReadKeys, write.Key.Span)
+                || other.ReadIntervals.Any(interval => IsIn(interval, write.Key.Span))
+            )
+            || other.Writes.Any(write =>
+                ReadsKey(work.ReadKeys, write.Key.Span)
+                || work.ReadIntervals.Any(interval => IsIn(interval, write.Key.Span))
+            )
         select intent.Key;
 
-    /// <summary>Whoever waited for it must look at everything again: its own transaction may be decided by then.</summary>
+    /// <summary>
+    /// Whoever waited for it must look at everything again: its own transaction may be decided by then.
+    /// </summary>
     private bool IsCarriedOut(IdempotencyStamp? stamp, TransactionId by) =>
-        stamp is not null && _intents.Values.Any(intent => intent.Request.Work.Idempotency?.Key == stamp.Key && intent.Request.Work.Transaction != by);
+        stamp is not null
+        && _intents.Values.Any(intent =>
+            intent.Request.Work.Idempotency?.Key == stamp.Key && intent.Request.Work.Transaction != by
+        );
 
     private IdempotencyRecord? FindRepeated(TransactionWork work) =>
-        work.Idempotency is { } stamp && _stamps.TryGetValue(stamp.Key, out var found) && found.By != work.Transaction ? new IdempotencyRecord(found.At, Existed: false, found.Stamp.Answer) : null;
+        work.Idempotency is { } stamp && _stamps.TryGetValue(stamp.Key, out var found) && found.By != work.Transaction
+            ? new IdempotencyRecord(found.At, Existed: false, found.Stamp.Answer)
+            : null;
 
     private void Stamp(TransactionWork work, Timestamp at)
     {
@@ -285,13 +393,23 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
     }
 
     /// <summary>From here on nothing that the reader must see can appear at or below the snapshot.</summary>
-    private async ValueTask<Failure?> SettleAsync(Timestamp at, TransactionReader reader, Func<ReadOnlyMemory<byte>, bool> isRead)
+    private async ValueTask<Failure?> SettleAsync(
+        Timestamp at,
+        TransactionReader reader,
+        Func<ReadOnlyMemory<byte>, bool> isRead
+    )
     {
         if (!clock.TryReceive(at))
             return Failure.NotApplied(ErrorCode.InvalidRequest, "in the future");
         var until = Timestamp.Later(at, LimitOf(reader));
         var started = time.GetTimestamp();
-        while (_intents.Any(intent => intent.Key != reader.Transaction && intent.Value.At <= until && intent.Value.Request.Work.Writes.Any(write => isRead(write.Key))))
+        while (
+            _intents.Any(intent =>
+                intent.Key != reader.Transaction
+                && intent.Value.At <= until
+                && intent.Value.Request.Work.Writes.Any(write => isRead(write.Key))
+            )
+        )
         {
             if (time.GetElapsedTime(started) > Patience)
                 return Failure.NotApplied(ErrorCode.Unavailable, "an intent stays");
@@ -301,9 +419,12 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         return null;
     }
 
-    private Timestamp UncertainAt(Timestamp at, TransactionReader reader, IReadOnlyList<ModelVersion> versions) => versions
-        .Where(version => version.Commit > at && version.Commit <= reader.UncertainUntil && version.Local <= LimitOf(reader))
-        .Aggregate(Timestamp.Zero, (latest, version) => Timestamp.Later(latest, version.Commit));
+    private Timestamp UncertainAt(Timestamp at, TransactionReader reader, IReadOnlyList<ModelVersion> versions) =>
+        versions
+            .Where(version =>
+                version.Commit > at && version.Commit <= reader.UncertainUntil && version.Local <= LimitOf(reader)
+            )
+            .Aggregate(Timestamp.Zero, (latest, version) => Timestamp.Later(latest, version.Commit));
 
     private Timestamp LimitOf(TransactionReader reader)
     {
@@ -320,12 +441,14 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         versions.Sort((left, right) => left.Commit.CompareTo(right.Commit));
     }
 
-    private Failure Conflict(TransactionWork work, string detail) => Failure.NotApplied(ErrorCode.TransactionConflict, detail) with
-    {
-        Keys = [.. work.Writes.Take(1).Select(write => new ConflictKey("", write.Key))],
-    };
+    private Failure Conflict(TransactionWork work, string detail) =>
+        Failure.NotApplied(ErrorCode.TransactionConflict, detail) with
+        {
+            Keys = [.. work.Writes.Take(1).Select(write => new ConflictKey("", write.Key))],
+        };
 
-    private static bool HasExpired(TransactionWork work, Timestamp at) => work.Writes.Any(write => !write.ExpiresAt.IsZero && write.ExpiresAt <= at);
+    private static bool HasExpired(TransactionWork work, Timestamp at) =>
+        work.Writes.Any(write => !write.ExpiresAt.IsZero && write.ExpiresAt <= at);
 
     private static byte[]? ValueOf(KeyWrite write) => write.Kind == WriteKind.Put ? write.Value.ToArray() : null;
 
@@ -370,11 +493,15 @@ internal sealed class ModelRange(RangeDescriptor descriptor, string node, Hybrid
         if (filter is null)
             return true;
         var key = routingKey.AsSpan(RoutingKey.HashBytes);
-        return key.SequenceCompareTo(filter.Start.Span) >= 0 && (filter.End is not { } end || key.SequenceCompareTo(end.Span) < 0);
+        return key.SequenceCompareTo(filter.Start.Span) >= 0
+            && (filter.End is not { } end || key.SequenceCompareTo(end.Span) < 0);
     }
 
     private static byte[] Max(byte[] left, byte[] right) => left.AsSpan().SequenceCompareTo(right) > 0 ? left : right;
 
     private static byte[]? Min(byte[]? left, byte[]? right) =>
-        left is null ? right : right is null ? left : left.AsSpan().SequenceCompareTo(right) < 0 ? left : right;
+        left is null ? right
+        : right is null ? left
+        : left.AsSpan().SequenceCompareTo(right) < 0 ? left
+        : right;
 }

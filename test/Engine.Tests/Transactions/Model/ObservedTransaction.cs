@@ -32,7 +32,12 @@ internal sealed class ObservedTransaction(TransactionCoordinator transaction, Is
 
     public async Task<ReadResult> ReadAsync(string keyspace, string key)
     {
-        var result = await transaction.ReadAsync(keyspace, Encoding.UTF8.GetBytes(key), Timeout, CancellationToken.None);
+        var result = await transaction.ReadAsync(
+            keyspace,
+            Encoding.UTF8.GetBytes(key),
+            Timeout,
+            CancellationToken.None
+        );
         if (result.Failure is null && !Writes.Contains((keyspace, key)))
             Reads[(keyspace, key)] = result.Version;
         return result;
@@ -41,7 +46,12 @@ internal sealed class ObservedTransaction(TransactionCoordinator transaction, Is
     /// <summary>Reads all keys of an interval that the test uses; those that do not come back are absent.</summary>
     public async Task<ScanResult> ScanAsync(string keyspace, IEnumerable<string> keys)
     {
-        var result = await transaction.ScanAsync(keyspace, new ScanQuery(default, null, default, 1000, Reverse: false, KeysOnly: false, null), Timeout, CancellationToken.None);
+        var result = await transaction.ScanAsync(
+            keyspace,
+            new ScanQuery(default, null, default, 1000, Reverse: false, KeysOnly: false, null),
+            Timeout,
+            CancellationToken.None
+        );
         if (result.Failure is null)
         {
             var found = result.Items.ToDictionary(item => Encoding.UTF8.GetString(item.Key.Span), item => item.Version);
@@ -70,5 +80,6 @@ internal sealed class ObservedTransaction(TransactionCoordinator transaction, Is
     public static KeyWrite Put(string key, string value, WriteCondition condition = default) =>
         new(Encoding.UTF8.GetBytes(key), WriteKind.Put, Encoding.UTF8.GetBytes(value), "", condition, null);
 
-    public static KeyWrite Delete(string key) => new(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", default, null);
+    public static KeyWrite Delete(string key) =>
+        new(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", default, null);
 }

@@ -5,7 +5,10 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Benchmarks.Mvcc;
 
-/// <summary>Keys as a `hash` keyspace has them (8 bytes of hash, then 9 of text) or as a `range` one has, and values that fill a payload of 265 bytes.</summary>
+/// <summary>
+/// Keys as a `hash` keyspace has them (8 bytes of hash, then 9 of text) or as a `range` one has, and values that fill a
+/// payload of 265 bytes.
+/// </summary>
 internal sealed class MvccWorkload
 {
     public const int PayloadBytes = 265;
@@ -64,8 +67,7 @@ internal sealed class MvccWorkload
             var output = new ArrayBufferWriter<byte>(1024 * 1024);
             more = store.WriteSlice(cursor, output, 1024 * 1024);
             blocks.Add(output.WrittenSpan.ToArray());
-        }
-        while (more);
+        } while (more);
         return blocks;
     }
 

@@ -12,8 +12,9 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Benchmarks.Replication;
 
 /// <summary>
-/// Durable records a second on real files: a leader's log without followers, with as many clients as the batch is to have records, against a
-/// bare loop of write and fdatasync of as many bytes. Target: at least 85 % of it. One operation is one batch.
+/// Durable records a second on real files: a leader's log without followers, with as many clients as the batch is to
+/// have records, against a bare loop of write and fdatasync of as many bytes. Target: at least 85 % of it. One
+/// operation is one batch.
 /// </summary>
 [SimpleJob(RunStrategy.Throughput, launchCount: 1, warmupCount: 2, iterationCount: 8, invocationCount: 1)]
 public class ReplicatedLogBenchmark : IDisposable
@@ -43,13 +44,40 @@ public class ReplicatedLogBenchmark : IDisposable
         var configuration = new RangeConfiguration([new ReplicaDescriptor("node1", id)], []);
         var clock = new HybridLogicalClock(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset);
         _replica = new(
-            RangeReplica.Open(new(new RangeId(7), id, Path.Combine(_directory, "7"), options, GroupCommitOptions.Default, configuration), _files, clock),
+            RangeReplica.Open(
+                new(
+                    new RangeId(7),
+                    id,
+                    Path.Combine(_directory, "7"),
+                    options,
+                    GroupCommitOptions.Default,
+                    configuration
+                ),
+                _files,
+                clock
+            ),
             ReplicationOptions.Default,
             TimeProvider.System,
-            new LeaseMemory(TimeProvider.System, TimeProvider.System.GetTimestamp()));
+            new LeaseMemory(TimeProvider.System, TimeProvider.System.GetTimestamp())
+        );
         var candidate = new Candidate("node1", Guid.NewGuid());
-        _replica.Promise(new PromiseRequest { Replica = id, Epoch = new Epoch(1), Candidate = candidate });
-        _log = new(_replica, new NoPeers(), new Epoch(1), candidate, _scheduled.Enqueue, TimeProvider.System, new Clients(this));
+        _replica.Promise(
+            new PromiseRequest
+            {
+                Replica = id,
+                Epoch = new Epoch(1),
+                Candidate = candidate,
+            }
+        );
+        _log = new(
+            _replica,
+            new NoPeers(),
+            new Epoch(1),
+            candidate,
+            _scheduled.Enqueue,
+            TimeProvider.System,
+            new Clients(this)
+        );
         _bareBytes = new byte[24 + (BatchSize * WalRecordCodec.EncodedBytes(_payload.Length))];
         Random.Shared.NextBytes(_bareBytes);
         _bare = _files.Create(Path.Combine(_directory, "bare"));
@@ -81,15 +109,18 @@ public class ReplicatedLogBenchmark : IDisposable
     {
         _left = Batches * BatchSize;
         Enqueue(BatchSize);
-        while (_scheduled.TryDequeue(out var work)) work();
-        if (_left != 0) throw new InvalidOperationException($"{_left} records are left");
+        while (_scheduled.TryDequeue(out var work))
+            work();
+        if (_left != 0)
+            throw new InvalidOperationException($"{_left} records are left");
     }
 
     private void Enqueue(int count)
     {
         for (var i = 0; i < count; i++)
         {
-            if (!_log.TryEnqueue(RangeRecordType.Write, new Timestamp(1), _payload, null, out _)) throw new InvalidOperationException("queue full");
+            if (!_log.TryEnqueue(RangeRecordType.Write, new Timestamp(1), _payload, null, out _))
+                throw new InvalidOperationException("queue full");
         }
     }
 
@@ -108,13 +139,17 @@ public class ReplicatedLogBenchmark : IDisposable
 
     private sealed class NoPeers : IReplicaTransport
     {
-        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) => throw new InvalidOperationException();
+        public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) => throw new InvalidOperationException();
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) => throw new InvalidOperationException();
+        public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
+            throw new InvalidOperationException();
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) => throw new InvalidOperationException();
+        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
+            throw new InvalidOperationException();
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice) => throw new InvalidOperationException();
     }

@@ -23,7 +23,12 @@ public class RingChangeBenchmarks
         _nodes = [.. Enumerable.Range(1, Nodes).Select(i => new RingNode($"node{i}", 1))];
         _before = new(1, _nodes);
         _after = new(2, [.. _nodes, new("joining", 1)]);
-        _ranges = [.. Enumerable.Range(0, Ranges).Select(i => new RingRange(new RangeId(i), ulong.MaxValue / Ranges * (ulong)i, []))];
+        _ranges =
+        [
+            .. Enumerable
+                .Range(0, Ranges)
+                .Select(i => new RingRange(new RangeId(i), ulong.MaxValue / Ranges * (ulong)i, [])),
+        ];
         var placed = RangePlacement.Assign(_before, _ranges, 3);
         _ranges = [.. _ranges.Zip(placed, (range, assignment) => range with { Replicas = assignment.Replicas })];
     }

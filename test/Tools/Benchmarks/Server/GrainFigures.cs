@@ -11,8 +11,8 @@ using Microsoft.Extensions.Hosting;
 namespace GrainDb.Benchmarks.Server;
 
 /// <summary>
-/// Compares linearizable gets from grains with gets over HTTP at the same node. Three silos and the HTTP client share this process. The ways take turns in short
-/// rounds, so that other work on the machine slows them all.
+/// Compares linearizable gets from grains with gets over HTTP at the same node. Three silos and the HTTP client share
+/// this process. The ways take turns in short rounds, so that other work on the machine slows them all.
 /// </summary>
 internal static class GrainFigures
 {
@@ -33,11 +33,20 @@ internal static class GrainFigures
         var silos = Nodes.ToDictionary(name => name, name => Build(name, data.Path, primary));
         foreach (var name in Nodes)
             await silos[name].StartAsync();
-        await Task.WhenAll(silos.Values.Select(silo => silo.Services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync()));
+        await Task.WhenAll(
+            silos.Values.Select(silo => silo.Services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync())
+        );
         var first = silos[Nodes[0]].Services;
-        await Task.WhenAll(Keys.Select(key => first.GetRequiredService<LocalDatabase>().Keyspace("default").PutAsync(key, new byte[ValueBytes])));
+        await Task.WhenAll(
+            Keys.Select(key =>
+                first.GetRequiredService<LocalDatabase>().Keyspace("default").PutAsync(key, new byte[ValueBytes])
+            )
+        );
 
-        output.WriteLine($"{Nodes.Length} silos, {Readers} readers, values of {ValueBytes} bytes, medians of {Rounds} rounds of {Round.TotalMilliseconds} ms");
+        output.WriteLine(
+            $"{Nodes.Length} silos, {Readers} readers, values of {ValueBytes} bytes, "
+                + $"medians of {Rounds} rounds of {Round.TotalMilliseconds} ms"
+        );
         var leader = await FindLeaderAsync(first);
         output.WriteLine("at the silo that leads the range:");
         await CompareAsync(silos[leader].Services, output);
@@ -56,16 +65,29 @@ internal static class GrainFigures
     private static IHost Build(string name, string directory, IPEndPoint primary)
     {
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.UseOrleans(silo => silo.UseLocalhostClustering(name == Nodes[0] ? primary.Port : TestPorts.Take(), gatewayPort: 0, primary).AddGrainDb(options =>
-        {
-            (options.Node, options.DataDirectory, options.Bootstrap, options.HttpPort) = (name, directory, Nodes, TestPorts.Take());
-            options.ConfigureNode = (node, _) => (node.SplitAboveCores, node.BalanceAfter) = (0, TimeSpan.FromHours(1)); // all keys keep one leader
-        }));
+        builder.UseOrleans(silo =>
+            silo.UseLocalhostClustering(name == Nodes[0] ? primary.Port : TestPorts.Take(), gatewayPort: 0, primary)
+                .AddGrainDb(options =>
+                {
+                    (options.Node, options.DataDirectory, options.Bootstrap, options.HttpPort) = (
+                        name,
+                        directory,
+                        Nodes,
+                        TestPorts.Take()
+                    );
+                    // All keys keep one leader.
+                    options.ConfigureNode = (node, _) =>
+                        (node.SplitAboveCores, node.BalanceAfter) = (0, TimeSpan.FromHours(1));
+                })
+        );
         return builder.Build();
     }
 
     private static async Task<string> FindLeaderAsync(IServiceProvider node) =>
-        (await node.GetRequiredService<IClusterView>().LocateAsync("default", "key"u8.ToArray(), Nodes.Length, CancellationToken.None)).Leader
+        (
+            await node.GetRequiredService<IClusterView>()
+                .LocateAsync("default", "key"u8.ToArray(), Nodes.Length, CancellationToken.None)
+        ).Leader
         ?? throw new InvalidOperationException("the range has no leader");
 
     private static async Task CompareAsync(IServiceProvider silo, TextWriter output)
@@ -73,12 +95,15 @@ internal static class GrainFigures
         var node = silo.GetRequiredService<NodeOptions>();
         using var client = new GrainDbClient(node.HttpEndpoint!);
         var overHttp = client.Keyspace("default");
-        var grains = Array.ConvertAll(Keys, key => silo.GetRequiredService<IGrainFactory>().GetGrain<IReaderGrain>($"{node.Name}/{key}"));
+        var grains = Array.ConvertAll(Keys, key =>
+            silo.GetRequiredService<IGrainFactory>().GetGrain<IReaderGrain>($"{node.Name}/{key}")
+        );
         var rates = new List<(double Http, double Inside, double Called)>();
         for (var round = -WarmUpRounds; round < Rounds; round++)
         {
             var http = await MeasureAsync(reader => overHttp.GetAsync(Keys[reader]));
-            var inside = GetsPerLongCall * await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], GetsPerLongCall));
+            var inside =
+                GetsPerLongCall * await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], GetsPerLongCall));
             var called = await MeasureAsync(reader => grains[reader].ReadAsync(Keys[reader], times: 1));
             if (round >= 0)
                 rates.Add((http, inside, called));
@@ -89,7 +114,10 @@ internal static class GrainFigures
         Print("from grains, 1 get a grain call", rate => rate.Called);
 
         void Print(string way, Func<(double Http, double Inside, double Called), double> of) =>
-            output.WriteLine($"  {way,-36}{Median(rates.Select(of)),10:0} gets/s{Median(rates.Select(rate => of(rate) / rate.Http)),7:0.0} times");
+            output.WriteLine(
+                $"  {way, -36}{Median(rates.Select(of)), 10:0} "
+                    + $"gets/s{Median(rates.Select(rate => of(rate) / rate.Http)), 7:0.0} times"
+            );
     }
 
     private static double Median(IEnumerable<double> rounds) => rounds.Order().ElementAt(Rounds / 2);
@@ -98,13 +126,17 @@ internal static class GrainFigures
     private static async Task<double> MeasureAsync(Func<int, Task> call)
     {
         var clock = Stopwatch.StartNew();
-        var counts = await Task.WhenAll(Enumerable.Range(0, Readers).Select(async reader =>
-        {
-            var count = 0;
-            for (; count == 0 || clock.Elapsed < Round; count++)
-                await call(reader);
-            return count;
-        }));
+        var counts = await Task.WhenAll(
+            Enumerable
+                .Range(0, Readers)
+                .Select(async reader =>
+                {
+                    var count = 0;
+                    for (; count == 0 || clock.Elapsed < Round; count++)
+                        await call(reader);
+                    return count;
+                })
+        );
         return counts.Sum() / clock.Elapsed.TotalSeconds;
     }
 }

@@ -26,16 +26,19 @@ public class WalEncodeBenchmark : IDisposable
     public int Encode()
     {
         _batch.Clear();
-        for (var i = 1ul; i <= Records; i++) _batch.Add(1, 0, new Epoch(1), new Lsn(i), new Timestamp(i), _payload);
+        for (var i = 1ul; i <= Records; i++)
+            _batch.Add(1, 0, new Epoch(1), new Lsn(i), new Timestamp(i), _payload);
         return _batch.Count;
     }
 
     [Benchmark(OperationsPerInvoke = Records)]
     public int Verify()
     {
-        if (_batch.IsEmpty) Encode();
+        if (_batch.IsEmpty)
+            Encode();
         var count = 0;
-        for (var rest = _batch.Bytes; WalRecordCodec.TryDecode(rest, out _, out var size, out _); rest = rest[size..]) count++;
+        for (var rest = _batch.Bytes; WalRecordCodec.TryDecode(rest, out _, out var size, out _); rest = rest[size..])
+            count++;
         return count;
     }
 }

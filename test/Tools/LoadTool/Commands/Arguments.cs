@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace GrainDb.LoadTool.Commands;
 
-/// <summary>Options of one command: <c>--name value</c> or a bare <c>--flag</c>. Unknown and repeated ones are errors.</summary>
+/// <summary>
+/// Options of one command: <c>--name value</c> or a bare <c>--flag</c>. Unknown and repeated ones are errors.
+/// </summary>
 internal sealed class Arguments
 {
     private readonly Dictionary<string, string> _values = [];
 
-    private Arguments()
-    {
-    }
+    private Arguments() { }
 
     /// <summary>Reads the command line.</summary>
     /// <param name="args">What follows the command's name.</param>
@@ -67,7 +67,11 @@ internal sealed class Arguments
     {
         if (!_values.TryGetValue(name, out var text))
             return otherwise;
-        if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) || value < min || value > max)
+        if (
+            !int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value)
+            || value < min
+            || value > max
+        )
             throw new UsageException($"--{name} {text}: must be a whole number from {min} to {max}");
         return value;
     }
@@ -77,7 +81,10 @@ internal sealed class Arguments
     {
         if (!_values.TryGetValue(name, out var text))
             return otherwise;
-        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) || !(value >= min && value <= max))
+        if (
+            !double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            || !(value >= min && value <= max)
+        )
             throw new UsageException($"--{name} {text}: must be a number from {min} to {max}");
         return value;
     }
@@ -90,16 +97,25 @@ internal sealed class Arguments
         (string Suffix, double Seconds)[] units = [("ms", 0.001), ("s", 1), ("m", 60)];
         foreach (var (suffix, seconds) in units)
         {
-            if (text.EndsWith(suffix, StringComparison.Ordinal)
-                && double.TryParse(text.AsSpan(0, text.Length - suffix.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            if (
+                text.EndsWith(suffix, StringComparison.Ordinal)
+                && double.TryParse(
+                    text.AsSpan(0, text.Length - suffix.Length),
+                    NumberStyles.AllowDecimalPoint,
+                    CultureInfo.InvariantCulture,
+                    out var number
+                )
                 && number * seconds >= min.TotalSeconds
-                && number * seconds <= max.TotalSeconds)
+                && number * seconds <= max.TotalSeconds
+            )
             {
                 return TimeSpan.FromSeconds(number * seconds);
             }
         }
 
-        throw new UsageException($"--{name} {text}: must be a span like 500ms, 10s or 2m, from {min.TotalSeconds} s to {max.TotalSeconds} s");
+        throw new UsageException(
+            $"--{name} {text}: must be a span like 500ms, 10s or 2m, from {min.TotalSeconds} s to {max.TotalSeconds} s"
+        );
     }
 
     /// <summary>A comma-separated list; empty when absent.</summary>

@@ -8,7 +8,15 @@ namespace GrainDb.LoadTool.Commands;
 /// <summary><c>loadtool fill</c>: writes the keys that the workloads read, each once, in parallel.</summary>
 internal static class FillCommand
 {
-    private static readonly string[] Options = ["keys", "value-bytes", "keyspace", "batch", "seed", .. ClientOptions.Names];
+    private static readonly string[] Options =
+    [
+        "keys",
+        "value-bytes",
+        "keyspace",
+        "batch",
+        "seed",
+        .. ClientOptions.Names,
+    ];
 
     /// <summary>Runs it.</summary>
     /// <returns>0 when every key was written, else 1.</returns>
@@ -21,9 +29,14 @@ internal static class FillCommand
 
         var startedAt = Stopwatch.GetTimestamp();
         var filler = new Filler(workload, batch);
-        await clients.ForEachClientAsync((client, session) => filler.RunAsync(client, session, cancellationToken), cancellationToken);
+        await clients.ForEachClientAsync(
+            (client, session) => filler.RunAsync(client, session, cancellationToken),
+            cancellationToken
+        );
         var seconds = Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
-        Console.WriteLine($"filled {filler.Written} of {workload.Keys} keys in {seconds:F1} s, {filler.Written / seconds:F0}/s");
+        Console.WriteLine(
+            $"filled {filler.Written} of {workload.Keys} keys in {seconds:F1} s, {filler.Written / seconds:F0}/s"
+        );
         if (filler.Failure is { } failure)
             Console.Error.WriteLine($"loadtool: stopped by {failure}");
         return filler.Written == workload.Keys ? 0 : 1;
@@ -52,7 +65,8 @@ internal static class FillCommand
                 if (count <= 0)
                     return;
                 var request = batch == 0 ? One(single, from) : Many(single, from, count);
-                var failure = await PatientClient.SendAsync(session, request, cancellationToken) ?? Judge(session.Response, count);
+                var failure = await PatientClient.SendAsync(session, request, cancellationToken)
+                    ?? Judge(session.Response, count);
                 if (failure is null)
                     Interlocked.Add(ref _written, count);
                 else

@@ -7,8 +7,8 @@ using GrainDb.LoadTool.Workloads;
 namespace GrainDb.LoadTool.Commands;
 
 /// <summary>
-/// <c>loadtool import</c>: puts every object of a JSON array under a key made of a prefix and one of its fields, through
-/// <c>POST /v1/batch</c>, and then counts by a scan whether all of them are there.
+/// <c>loadtool import</c>: puts every object of a JSON array under a key made of a prefix and one of its fields,
+/// through <c>POST /v1/batch</c>, and then counts by a scan whether all of them are there.
 /// </summary>
 internal static class ImportCommand
 {
@@ -16,7 +16,15 @@ internal static class ImportCommand
     private const int MaxFileBytes = 64 * 1024 * 1024;
 
     private static readonly string[] Options =
-        ["file", "array-path", "key-from", "prefix", "keyspace", "batch", .. ClientOptions.Names];
+    [
+        "file",
+        "array-path",
+        "key-from",
+        "prefix",
+        "keyspace",
+        "batch",
+        .. ClientOptions.Names,
+    ];
 
     /// <summary>Runs it.</summary>
     /// <returns>0 when everything was written and found again, else 1.</returns>
@@ -28,7 +36,12 @@ internal static class ImportCommand
         var prefix = arguments.Required("prefix");
         var batch = arguments.Integer("batch", 500, 1, BatchRequest.MaxOperations);
         using var document = Read(arguments.Required("file"));
-        var records = Records(document.RootElement, arguments.Required("array-path"), arguments.Required("key-from"), prefix);
+        var records = Records(
+            document.RootElement,
+            arguments.Required("array-path"),
+            arguments.Required("key-from"),
+            prefix
+        );
 
         var startedAt = Stopwatch.GetTimestamp();
         var requests = new Queue<(byte[] Request, int Count)>(Batches(records, keyspace, batch));
@@ -52,7 +65,8 @@ internal static class ImportCommand
                         Volatile.Write(ref failure, error);
                 }
             },
-            cancellationToken);
+            cancellationToken
+        );
         if (failure is not null)
         {
             Console.Error.WriteLine($"loadtool: import into {keyspace}/{prefix} stopped by {failure}");
@@ -62,10 +76,14 @@ internal static class ImportCommand
         var seconds = Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
         var missing = records.Keys.ToHashSet();
         var found = await ScanAsync(clients, keyspace, prefix, missing, cancellationToken);
-        Console.WriteLine($"imported {records.Count} records into {keyspace}/{prefix} in {seconds:F2} s; a scan finds {found}");
+        Console.WriteLine(
+            $"imported {records.Count} records into {keyspace}/{prefix} in {seconds:F2} s; a scan finds {found}"
+        );
         if (missing.Count == 0)
             return 0;
-        Console.Error.WriteLine($"loadtool: {missing.Count} records are missing from the scan, the first is '{missing.Order().First()}'");
+        Console.Error.WriteLine(
+            $"loadtool: {missing.Count} records are missing from the scan, the first is '{missing.Order().First()}'"
+        );
         return 1;
     }
 
@@ -84,7 +102,12 @@ internal static class ImportCommand
         }
     }
 
-    private static Dictionary<string, JsonElement> Records(JsonElement root, string path, string keyField, string prefix)
+    private static Dictionary<string, JsonElement> Records(
+        JsonElement root,
+        string path,
+        string keyField,
+        string prefix
+    )
     {
         if (!root.TryGetProperty(path, out var array) || array.ValueKind != JsonValueKind.Array)
             throw new UsageException($"--array-path {path}: the file has no such array");
@@ -100,7 +123,11 @@ internal static class ImportCommand
         return records;
     }
 
-    private static IEnumerable<(byte[] Request, int Count)> Batches(Dictionary<string, JsonElement> records, string keyspace, int size)
+    private static IEnumerable<(byte[] Request, int Count)> Batches(
+        Dictionary<string, JsonElement> records,
+        string keyspace,
+        int size
+    )
     {
         foreach (var chunk in records.Chunk(size))
         {
@@ -113,7 +140,12 @@ internal static class ImportCommand
 
     /// <summary>Strikes what a scan by prefix finds off <paramref name="missing"/>, page by page.</summary>
     private static async Task<int> ScanAsync(
-        ClientOptions clients, string keyspace, string prefix, HashSet<string> missing, CancellationToken cancellationToken)
+        ClientOptions clients,
+        string keyspace,
+        string prefix,
+        HashSet<string> missing,
+        CancellationToken cancellationToken
+    )
     {
         var found = 0;
         await (clients with { Clients = 1 }).ForEachClientAsync(
@@ -134,12 +166,15 @@ internal static class ImportCommand
                         found++;
                     }
 
-                    path = page.RootElement.TryGetProperty("cursor", out var cursor) && cursor.ValueKind == JsonValueKind.String
-                        ? $"{first}&cursor={Uri.EscapeDataString(cursor.GetString()!)}"
-                        : null;
+                    path =
+                        page.RootElement.TryGetProperty("cursor", out var cursor)
+                        && cursor.ValueKind == JsonValueKind.String
+                            ? $"{first}&cursor={Uri.EscapeDataString(cursor.GetString()!)}"
+                            : null;
                 }
             },
-            cancellationToken);
+            cancellationToken
+        );
         return found;
     }
 }

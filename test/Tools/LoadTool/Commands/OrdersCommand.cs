@@ -4,7 +4,9 @@ using GrainDb.LoadTool.Orders;
 
 namespace GrainDb.LoadTool.Commands;
 
-/// <summary><c>loadtool orders</c>: measures whole orders, from placing to their end, and audits the books afterwards.</summary>
+/// <summary>
+/// <c>loadtool orders</c>: measures whole orders, from placing to their end, and audits the books afterwards.
+/// </summary>
 internal static class OrdersCommand
 {
     private const int MaxPrinted = 20;
@@ -16,10 +18,20 @@ internal static class OrdersCommand
     public static async Task<int> RunAsync(string[] args, CancellationToken cancellationToken)
     {
         var arguments = Arguments.Parse(args, Options, []);
-        string[] endpoints = [.. Endpoint.ParseAll(arguments.List("endpoints")).Select(endpoint => endpoint.Address.GetLeftPart(UriPartial.Authority))];
+        string[] endpoints =
+        [
+            .. Endpoint
+                .ParseAll(arguments.List("endpoints"))
+                .Select(endpoint => endpoint.Address.GetLeftPart(UriPartial.Authority)),
+        ];
         var clients = arguments.Integer("clients", 64, 1, 1024);
         var orders = arguments.Integer("orders", 1_000_000, 1, 10_000_000);
-        var duration = arguments.Duration("duration", TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(1), TimeSpan.FromHours(1));
+        var duration = arguments.Duration(
+            "duration",
+            TimeSpan.FromSeconds(15),
+            TimeSpan.FromSeconds(1),
+            TimeSpan.FromHours(1)
+        );
         var warmup = arguments.Duration("warmup", TimeSpan.FromSeconds(3), TimeSpan.Zero, TimeSpan.FromMinutes(5));
         var isGood = arguments.Choice("mix", "full", "full", "good") == "good";
 
@@ -47,11 +59,26 @@ internal static class OrdersCommand
     private static void Print(IReadOnlyCollection<PlacedOrder> orders, TimeSpan took, int clients)
     {
         var times = orders.Select(order => order.Took.TotalMilliseconds).Order().ToList();
-        Console.WriteLine($"{orders.Count} orders in {took.TotalSeconds:0.0} s from {clients} clients: {orders.Count / took.TotalSeconds:0} per second");
-        Console.WriteLine(string.Join(", ", orders.CountBy(order => order.Status).OrderBy(status => status.Key, StringComparer.Ordinal).Select(status => $"{status.Key} {status.Value}")));
+        Console.WriteLine(
+            $"{orders.Count} orders in {took.TotalSeconds:0.0} s from {clients} clients: "
+                + $"{orders.Count / took.TotalSeconds:0} per second"
+        );
+        Console.WriteLine(
+            string.Join(
+                ", ",
+                orders
+                    .CountBy(order => order.Status)
+                    .OrderBy(status => status.Key, StringComparer.Ordinal)
+                    .Select(status => $"{status.Key} {status.Value}")
+            )
+        );
         if (times.Count > 0)
-            Console.WriteLine($"start to end: p50 {At(times, 0.5):0} ms, p90 {At(times, 0.9):0} ms, p99 {At(times, 0.99):0} ms, max {times[^1]:0} ms");
+            Console.WriteLine(
+                $"start to end: p50 {At(times, 0.5):0} ms, p90 {At(times, 0.9):0} ms, "
+                    + $"p99 {At(times, 0.99):0} ms, max {times[^1]:0} ms"
+            );
     }
 
-    private static double At(List<double> sorted, double quantile) => sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * quantile))];
+    private static double At(List<double> sorted, double quantile) =>
+        sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * quantile))];
 }

@@ -8,8 +8,8 @@ using GrainDb.LoadTool.Workloads;
 namespace GrainDb.LoadTool.Commands;
 
 /// <summary>
-/// <c>loadtool race</c>: many clients increment one counter with <c>If-Match</c>, and the tool proves from what they were
-/// told that every version had exactly one winner.
+/// <c>loadtool race</c>: many clients increment one counter with <c>If-Match</c>, and the tool proves from what they
+/// were told that every version had exactly one winner.
 /// </summary>
 internal sealed class RaceCommand
 {
@@ -35,14 +35,23 @@ internal sealed class RaceCommand
         var keyspace = WorkloadOptions.KeyspaceName(arguments, "default");
         var key = arguments.Text("key", $"race/{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds():x}");
         var command = new RaceCommand(
-            RequestText.KeyPath(keyspace, key), arguments.Integer("attempts", 10_000, 1, 10_000_000), cancellationToken);
+            RequestText.KeyPath(keyspace, key),
+            arguments.Integer("attempts", 10_000, 1, 10_000_000),
+            cancellationToken
+        );
 
         var single = clients with { Clients = 1 };
         var first = "";
-        await single.ForEachClientAsync(async (_, session) => first = await command.CreateAsync(session), cancellationToken);
+        await single.ForEachClientAsync(
+            async (_, session) => first = await command.CreateAsync(session),
+            cancellationToken
+        );
         await clients.ForEachClientAsync((_, session) => command.CompeteAsync(session), cancellationToken);
         var last = (Counter: 0L, Version: first);
-        await single.ForEachClientAsync(async (_, session) => last = await command.ReadAsync(session), cancellationToken);
+        await single.ForEachClientAsync(
+            async (_, session) => last = await command.ReadAsync(session),
+            cancellationToken
+        );
         return command.Print(first, last.Version, last.Counter);
     }
 
@@ -59,7 +68,10 @@ internal sealed class RaceCommand
         while (Interlocked.Increment(ref _started) <= _count)
         {
             var (counter, version) = await ReadAsync(session);
-            var error = await session.SendAsync(Put($"{counter + 1}", $"If-Match: \"{version}\"\r\n"), _cancellationToken);
+            var error = await session.SendAsync(
+                Put($"{counter + 1}", $"If-Match: \"{version}\"\r\n"),
+                _cancellationToken
+            );
             _attempts.Enqueue(Attempt(version, error, session.Response));
         }
     }
@@ -67,15 +79,19 @@ internal sealed class RaceCommand
     private async Task<(long Counter, string Version)> ReadAsync(HttpClientSession session)
     {
         var error = await PatientClient.SendAsync(session, RequestText.Get(_path), _cancellationToken);
-        if (error is null
+        if (
+            error is null
             && session.Response.Status == 200
             && session.Response.EntityTag() is { } version
-            && long.TryParse(session.Response.Body, NumberStyles.None, CultureInfo.InvariantCulture, out var counter))
+            && long.TryParse(session.Response.Body, NumberStyles.None, CultureInfo.InvariantCulture, out var counter)
+        )
         {
             return (counter, version);
         }
 
-        throw new InvalidDataException($"the counter could not be read: {error ?? Problem.Read(session.Response).Code}");
+        throw new InvalidDataException(
+            $"the counter could not be read: {error ?? Problem.Read(session.Response).Code}"
+        );
     }
 
     private static RaceAttempt Attempt(string basedOn, string? error, ResponseParser response)
@@ -97,9 +113,11 @@ internal sealed class RaceCommand
     {
         var counts = _attempts.CountBy(attempt => attempt.Result).ToDictionary();
         Console.WriteLine(
-            $"{_attempts.Count} attempts: {counts.GetValueOrDefault(RaceResult.Won)} won, {counts.GetValueOrDefault(RaceResult.Lost)} lost, "
-                + $"{counts.GetValueOrDefault(RaceResult.Refused)} refused, {counts.GetValueOrDefault(RaceResult.Unknown)} of unknown outcome; "
-                + $"the counter is {counter}");
+            $"{_attempts.Count} attempts: {counts.GetValueOrDefault(RaceResult.Won)} won, "
+                + $"{counts.GetValueOrDefault(RaceResult.Lost)} lost, "
+                + $"{counts.GetValueOrDefault(RaceResult.Refused)} refused, "
+                + $"{counts.GetValueOrDefault(RaceResult.Unknown)} of unknown outcome; the counter is {counter}"
+        );
         var problems = RaceJudge.Judge(_attempts, first, last, counter);
         foreach (var problem in problems.Take(MaxPrinted))
             Console.WriteLine($"VIOLATION {problem}");
@@ -109,7 +127,9 @@ internal sealed class RaceCommand
             return 1;
         }
 
-        Console.WriteLine(problems.Count == 0 ? "every version had exactly one winner" : $"{problems.Count} violations");
+        Console.WriteLine(
+            problems.Count == 0 ? "every version had exactly one winner" : $"{problems.Count} violations"
+        );
         return problems.Count == 0 ? 0 : 1;
     }
 }

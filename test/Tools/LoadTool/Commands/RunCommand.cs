@@ -12,7 +12,18 @@ namespace GrainDb.LoadTool.Commands;
 internal sealed class RunCommand
 {
     private static readonly string[] Options =
-        ["endpoints", "metrics-endpoints", "clients", "duration", "warmup", "rate", "timeout", "json", "server-pid", .. WorkloadOptions.Names];
+    [
+        "endpoints",
+        "metrics-endpoints",
+        "clients",
+        "duration",
+        "warmup",
+        "rate",
+        "timeout",
+        "json",
+        "server-pid",
+        .. WorkloadOptions.Names,
+    ];
 
     private static readonly TimeSpan MetricsTimeout = TimeSpan.FromSeconds(2);
 
@@ -32,15 +43,35 @@ internal sealed class RunCommand
     {
         _workload = WorkloadOptions.From(arguments);
         _endpoints = Endpoint.ParseAll(arguments.List("endpoints"));
-        _metricsEndpoints = arguments.Has("metrics-endpoints") ? Endpoint.ParseAll(arguments.List("metrics-endpoints")) : _endpoints;
+        _metricsEndpoints = arguments.Has("metrics-endpoints")
+            ? Endpoint.ParseAll(arguments.List("metrics-endpoints"))
+            : _endpoints;
         _clients = arguments.Integer("clients", 64, 1, 4096);
         _rate = arguments.Number("rate", 0, 0.1, 1_000_000);
-        _duration = arguments.Duration("duration", TimeSpan.FromSeconds(10), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1));
+        _duration = arguments.Duration(
+            "duration",
+            TimeSpan.FromSeconds(10),
+            TimeSpan.FromMilliseconds(100),
+            TimeSpan.FromHours(1)
+        );
         _warmup = arguments.Duration("warmup", TimeSpan.FromSeconds(3), TimeSpan.Zero, TimeSpan.FromMinutes(10));
-        _timeout = arguments.Duration("timeout", TimeSpan.FromSeconds(15), TimeSpan.FromMilliseconds(200), TimeSpan.FromMinutes(2));
+        _timeout = arguments.Duration(
+            "timeout",
+            TimeSpan.FromSeconds(15),
+            TimeSpan.FromMilliseconds(200),
+            TimeSpan.FromMinutes(2)
+        );
         _json = arguments.Text("json", "");
-        _servers = [.. arguments.List("server-pid").Select(
-            text => int.TryParse(text, out var pid) ? pid : throw new UsageException($"--server-pid {text}: must be process ids"))];
+        _servers =
+        [
+            .. arguments
+                .List("server-pid")
+                .Select(text =>
+                    int.TryParse(text, out var pid)
+                        ? pid
+                        : throw new UsageException($"--server-pid {text}: must be process ids")
+                ),
+        ];
     }
 
     /// <summary>Runs it.</summary>
@@ -54,7 +85,9 @@ internal sealed class RunCommand
         await command.WithOneClientAsync(session => accounts.SetUpAsync(session, cancellationToken));
         var code = await command.RunAsync(cancellationToken);
         var total = default(AccountsTotal);
-        await command.WithOneClientAsync(async session => total = await accounts.AddUpAsync(session, CancellationToken.None));
+        await command.WithOneClientAsync(async session =>
+            total = await accounts.AddUpAsync(session, CancellationToken.None)
+        );
         return PrintTotal(total, command._workload.Accounts, accounts.ExpectedSum) ? code : 1;
     }
 
@@ -72,8 +105,10 @@ internal sealed class RunCommand
     {
         var isKept = total.Accounts == accounts && total.Sum == expectedSum && total.Overdrawn == 0;
         Console.WriteLine(
-            $"{total.Accounts} of {accounts} accounts have {total.Sum} of {expectedSum}, {total.Overdrawn} are overdrawn: "
-                + (isKept ? "the sum is what it was" : "VIOLATION"));
+            $"{total.Accounts} of {accounts} accounts have {total.Sum} of {expectedSum}, "
+                + $"{total.Overdrawn} are overdrawn: "
+                + (isKept ? "the sum is what it was" : "VIOLATION")
+        );
         return isKept;
     }
 
@@ -83,7 +118,8 @@ internal sealed class RunCommand
         using var openLoopEnd = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var workloads = _workload.ForClients(_clients);
 
-        // Once for nothing: what it takes to read metrics is compiled by then, and does not hold up the clients at the beginning of the window.
+        // Once for nothing: what it takes to read metrics is compiled by then, and does not hold up the clients at the
+        // beginning of the window.
         await Usage.ReadAsync(http, _metricsEndpoints, _servers);
         var start = Stopwatch.GetTimestamp();
         var from = start + Ticks(_warmup);
@@ -113,7 +149,11 @@ internal sealed class RunCommand
         var report = Summarize(from, end, before, after);
         ReportText.Write(report, Console.Out);
         if (_json.Length > 0)
-            await File.WriteAllBytesAsync(_json, JsonSerializer.SerializeToUtf8Bytes(report, ReportJson.Default.Report), CancellationToken.None);
+            await File.WriteAllBytesAsync(
+                _json,
+                JsonSerializer.SerializeToUtf8Bytes(report, ReportJson.Default.Report),
+                CancellationToken.None
+            );
         return _recorder.Answered > 0 ? 0 : 1;
     }
 
@@ -124,16 +164,24 @@ internal sealed class RunCommand
         // Usage is read over an interval that differs a little from the window: scaled to it.
         var operations = Math.Max(1, _recorder.Answered * (after.Timestamp - before.Timestamp) / (double)(end - from));
         double PerOperation(TimeSpan used) => used.TotalMicroseconds / operations;
-        var metrics = after.Metrics.Since(before.Metrics)
+        var metrics = after
+            .Metrics.Since(before.Metrics)
             .ToDictionary(metric => metric.Key, metric => new MetricReport(metric.Value, metric.Value / operations));
         return new Report
         {
-            Tool = typeof(RunCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion,
+            Tool = typeof(RunCommand)
+                .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!
+                .InformationalVersion,
             StartedAt = DateTimeOffset.UtcNow - TimeSpan.FromSeconds(seconds),
             Options = EffectiveOptions(),
             Seconds = seconds,
             OperationsPerSecond = _recorder.Answered / seconds,
-            Operations = new(_recorder.Operations.ToDictionary(pair => NameOf(pair.Key), pair => OperationReport.From(pair.Value, seconds))),
+            Operations = new(
+                _recorder.Operations.ToDictionary(
+                    pair => NameOf(pair.Key),
+                    pair => OperationReport.From(pair.Value, seconds)
+                )
+            ),
             Errors = new(_recorder.Errors.ToDictionary()),
             Unstarted = _recorder.Unstarted,
             BytesSent = _recorder.BytesSent,
@@ -144,26 +192,27 @@ internal sealed class RunCommand
         };
     }
 
-    private SortedDictionary<string, object> EffectiveOptions() => new(StringComparer.Ordinal)
-    {
-        ["workload"] = _workload.Name,
-        ["mode"] = _rate > 0 ? "open" : "closed",
-        ["rate"] = _rate,
-        ["clients"] = _clients,
-        ["durationSeconds"] = _duration.TotalSeconds,
-        ["warmupSeconds"] = _warmup.TotalSeconds,
-        ["keyspace"] = _workload.Keyspace,
-        ["keys"] = _workload.Keys,
-        ["valueBytes"] = _workload.ValueBytes,
-        ["scanLimit"] = _workload.ScanLimit,
-        ["readShare"] = _workload.ReadShare,
-        ["distribution"] = _workload.Distribution,
-        ["accounts"] = _workload.Accounts,
-        ["ranges"] = _workload.Ranges,
-        ["consistency"] = _workload.Consistency,
-        ["seed"] = _workload.Seed,
-        ["endpoints"] = string.Join(',', _endpoints.Select(endpoint => endpoint.Address)),
-    };
+    private SortedDictionary<string, object> EffectiveOptions() =>
+        new(StringComparer.Ordinal)
+        {
+            ["workload"] = _workload.Name,
+            ["mode"] = _rate > 0 ? "open" : "closed",
+            ["rate"] = _rate,
+            ["clients"] = _clients,
+            ["durationSeconds"] = _duration.TotalSeconds,
+            ["warmupSeconds"] = _warmup.TotalSeconds,
+            ["keyspace"] = _workload.Keyspace,
+            ["keys"] = _workload.Keys,
+            ["valueBytes"] = _workload.ValueBytes,
+            ["scanLimit"] = _workload.ScanLimit,
+            ["readShare"] = _workload.ReadShare,
+            ["distribution"] = _workload.Distribution,
+            ["accounts"] = _workload.Accounts,
+            ["ranges"] = _workload.Ranges,
+            ["consistency"] = _workload.Consistency,
+            ["seed"] = _workload.Seed,
+            ["endpoints"] = string.Join(',', _endpoints.Select(endpoint => endpoint.Address)),
+        };
 
     private static long Ticks(TimeSpan span) => (long)(span.TotalSeconds * Stopwatch.Frequency);
 
@@ -173,23 +222,25 @@ internal sealed class RunCommand
         return TimeSpan.FromSeconds(ticks / (double)Stopwatch.Frequency);
     }
 
-    private static string NameOf(OperationKind kind) => kind switch
-    {
-        OperationKind.CompareAndSet => "cas",
-        OperationKind.Put => "put",
-        OperationKind.Get => "get",
-        OperationKind.Transfer => "transfer",
-        _ => "scan",
-    };
+    private static string NameOf(OperationKind kind) =>
+        kind switch
+        {
+            OperationKind.CompareAndSet => "cas",
+            OperationKind.Put => "put",
+            OperationKind.Get => "get",
+            OperationKind.Transfer => "transfer",
+            _ => "scan",
+        };
 
-    private static OperationKind OperationOf(string workload) => workload switch
-    {
-        "put" => OperationKind.Put,
-        "cas" => OperationKind.CompareAndSet,
-        "scan" => OperationKind.Scan,
-        "transfer" => OperationKind.Transfer,
-        _ => OperationKind.Get,
-    };
+    private static OperationKind OperationOf(string workload) =>
+        workload switch
+        {
+            "put" => OperationKind.Put,
+            "cas" => OperationKind.CompareAndSet,
+            "scan" => OperationKind.Scan,
+            "transfer" => OperationKind.Transfer,
+            _ => OperationKind.Get,
+        };
 
     /// <summary>What was used up to an instant.</summary>
     private sealed record Usage(long Timestamp, TimeSpan Client, TimeSpan Servers, ServerMetrics Metrics)

@@ -4,7 +4,9 @@ using GrainDb.LoadTool.Http;
 
 namespace GrainDb.LoadTool.Commands;
 
-/// <summary><c>loadtool verify</c>: reads back what <c>loadtool record</c> wrote and compares it with what it was told.</summary>
+/// <summary>
+/// <c>loadtool verify</c>: reads back what <c>loadtool record</c> wrote and compares it with what it was told.
+/// </summary>
 internal sealed class VerifyCommand
 {
     private const int MaxPrinted = 20;
@@ -41,7 +43,8 @@ internal sealed class VerifyCommand
                 while (Interlocked.Increment(ref next) is var index && index < records.Count)
                     await command.VerifyAsync(session, records[index]);
             },
-            cancellationToken);
+            cancellationToken
+        );
         return command.Print(records);
     }
 
@@ -95,13 +98,18 @@ internal sealed class VerifyCommand
         var error = await PatientClient.SendAsync(session, RequestText.Get(path), _cancellationToken);
         if (error is null && session.Response.Status is not (200 or 404 or 410))
             error = Problem.Read(session.Response).Code;
-        if (error is null && session.Response.Status == 404 && Problem.Read(session.Response).Code is not "key_not_found" and var code)
+        if (
+            error is null
+            && session.Response.Status == 404
+            && Problem.Read(session.Response).Code is not "key_not_found" and var code
+        )
             error = code;
         Report(error is null ? null : new(ViolationKind.Unreadable, record.Key, error));
         return error is null;
     }
 
-    private static string? VersionIn(ResponseParser response) => response.Status == 200 ? response.EntityTag() ?? "" : null;
+    private static string? VersionIn(ResponseParser response) =>
+        response.Status == 200 ? response.EntityTag() ?? "" : null;
 
     private void Report(Violation? violation)
     {
@@ -112,12 +120,19 @@ internal sealed class VerifyCommand
     private int Print(List<KeyRecord> records)
     {
         var acknowledged = records.Sum(record => record.Acknowledged.Count());
-        Console.WriteLine($"verified {records.Count} keys with {acknowledged} acknowledged writes by {_versions} reads; {_collected} old versions already collected");
+        Console.WriteLine(
+            $"verified {records.Count} keys with {acknowledged} acknowledged writes by {_versions} reads; "
+                + $"{_collected} old versions already collected"
+        );
         foreach (var group in _violations.GroupBy(violation => violation.Kind).OrderBy(group => group.Key))
             Console.WriteLine($"VIOLATION {group.Key}: {group.Count()}");
         foreach (var violation in _violations.Take(MaxPrinted))
             Console.WriteLine($"  {violation.Kind} {violation.Key}: {violation.Detail}");
-        Console.WriteLine(_violations.IsEmpty ? "every acknowledged write is there, whole and with its version" : "promises were broken");
+        Console.WriteLine(
+            _violations.IsEmpty
+                ? "every acknowledged write is there, whole and with its version"
+                : "promises were broken"
+        );
         return _violations.IsEmpty ? 0 : 1;
     }
 }

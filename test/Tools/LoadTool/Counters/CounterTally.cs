@@ -9,7 +9,8 @@ internal readonly record struct CounterTally(long Acknowledged, long Refused, lo
     /// <summary>What is wrong with a sum; null when nothing is.</summary>
     public string? Judge(long sum) =>
         sum < Acknowledged ? $"VIOLATION: {Acknowledged - sum} acknowledged increments are missing"
-        : sum > Acknowledged + Unknown ? $"VIOLATION: {sum - Acknowledged - Unknown} increments count that nobody made, or twice"
+        : sum > Acknowledged + Unknown
+            ? $"VIOLATION: {sum - Acknowledged - Unknown} increments count that nobody made, or twice"
         : null;
 
     /// <summary>Adds what another client's came to.</summary>

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace GrainDb.LoadTool.Durability;
 
 /// <summary>
-/// The record of what clients were told: JSON lines, handed to the operating system before the client goes on, so that it
-/// survives the end of this process. It is not fsynced: the machine is not what is tested here.
+/// The record of what clients were told: JSON lines, handed to the operating system before the client goes on, so that
+/// it survives the end of this process. It is not fsynced: the machine is not what is tested here.
 /// </summary>
 internal sealed class HistoryFile : IDisposable
 {
@@ -14,7 +14,8 @@ internal sealed class HistoryFile : IDisposable
     private readonly ArrayBufferWriter<byte> _buffer = new();
 
     /// <summary>Creates the file; it must not exist.</summary>
-    public HistoryFile(string path) => _file = new(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferSize: 0);
+    public HistoryFile(string path) =>
+        _file = new(path, FileMode.CreateNew, FileAccess.Write, FileShare.Read, bufferSize: 0);
 
     /// <summary>Appends lines in one write.</summary>
     public void Append(params ReadOnlySpan<HistoryEvent> events)
@@ -40,7 +41,8 @@ internal sealed class HistoryFile : IDisposable
         var complete = text.LastIndexOf('\n') + 1;
         using var lines = new StringReader(text[..complete]);
         while (lines.ReadLine() is { } line)
-            yield return JsonSerializer.Deserialize(line, HistoryJson.Default.HistoryEvent) ?? throw new InvalidDataException("empty history line");
+            yield return JsonSerializer.Deserialize(line, HistoryJson.Default.HistoryEvent)
+                ?? throw new InvalidDataException("empty history line");
     }
 
     /// <inheritdoc/>

@@ -18,7 +18,11 @@ internal static class RecordedValue
         var value = new byte[bytes];
         var head = Encoding.ASCII.GetBytes($"{key} {sequence} {bytes} ");
         if (head.Length > bytes)
-            throw new ArgumentOutOfRangeException(nameof(bytes), bytes, $"the value of '{key}' needs at least {head.Length}");
+            throw new ArgumentOutOfRangeException(
+                nameof(bytes),
+                bytes,
+                $"the value of '{key}' needs at least {head.Length}"
+            );
         head.CopyTo(value, 0);
 
         // SplitMix64 (Steele, Lea, Flood 2014) over the head: every write's filler differs from every other's.

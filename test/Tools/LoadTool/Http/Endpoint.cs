@@ -3,7 +3,9 @@ using GrainDb.LoadTool.Commands;
 
 namespace GrainDb.LoadTool.Http;
 
-/// <summary>Where one server listens. Only loopback: a load generator pointed elsewhere by mistake is an attack.</summary>
+/// <summary>
+/// Where one server listens. Only loopback: a load generator pointed elsewhere by mistake is an attack.
+/// </summary>
 internal sealed class Endpoint
 {
     private Endpoint(Uri address, IPEndPoint socketAddress) => (Address, SocketAddress) = (address, socketAddress);
@@ -18,7 +20,11 @@ internal sealed class Endpoint
     /// <exception cref="UsageException">It is anything else.</exception>
     public static Endpoint Parse(string text)
     {
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var address) || address.Scheme != Uri.UriSchemeHttp || address.PathAndQuery != "/")
+        if (
+            !Uri.TryCreate(text, UriKind.Absolute, out var address)
+            || address.Scheme != Uri.UriSchemeHttp
+            || address.PathAndQuery != "/"
+        )
             throw new UsageException($"endpoint '{text}': must be http://HOST:PORT");
 
         // "localhost" is resolved by hand: the name could be configured to mean another machine.

@@ -30,7 +30,10 @@ internal sealed class HttpClientSession : IDisposable
     public ResponseParser Response { get; } = new();
 
     /// <summary>Sends one request.</summary>
-    /// <returns>Null when a response, whatever its status, is in <see cref="Response"/>; else one of <see cref="TransportErrors"/>.</returns>
+    /// <returns>
+    /// Null when a response, whatever its status, is in <see cref="Response"/>; else one of
+    /// <see cref="TransportErrors"/>.
+    /// </returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<string?> SendAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
@@ -73,7 +76,10 @@ internal sealed class HttpClientSession : IDisposable
             Volatile.Write(ref _connection, connection);
             return connection;
         }
-        catch (Exception error) when (error is SocketException || (error is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception error)
+            when (error is SocketException
+                || (error is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+            )
         {
             GiveUp(connection, moveOn: true);
             await Task.Delay(ReconnectPause, cancellationToken);

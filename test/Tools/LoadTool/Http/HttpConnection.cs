@@ -10,7 +10,10 @@ namespace GrainDb.LoadTool.Http;
 /// </summary>
 internal sealed class HttpConnection(Endpoint endpoint) : IDisposable
 {
-    private readonly Socket _socket = new(endpoint.SocketAddress.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private readonly Socket _socket = new(endpoint.SocketAddress.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+    {
+        NoDelay = true,
+    };
     private long _startedAt;
 
     /// <summary>Whether the deadline, not the server, ended the connection.</summary>
@@ -21,7 +24,9 @@ internal sealed class HttpConnection(Endpoint endpoint) : IDisposable
         _socket.ConnectAsync(endpoint.SocketAddress, cancellationToken);
 
     /// <summary>Sends one request and reads its response into <paramref name="parser"/>.</summary>
-    /// <exception cref="SocketException">The connection broke, or was ended by <see cref="AbortIfOlderThan"/>.</exception>
+    /// <exception cref="SocketException">
+    /// The connection broke, or was ended by <see cref="AbortIfOlderThan"/>.
+    /// </exception>
     /// <exception cref="ProtocolException">The response is malformed.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask ExchangeAsync(ReadOnlyMemory<byte> request, ResponseParser parser, bool bodyless)
@@ -43,7 +48,9 @@ internal sealed class HttpConnection(Endpoint endpoint) : IDisposable
         Volatile.Write(ref _startedAt, 0);
     }
 
-    /// <summary>Ends the connection when a request has been under way since before <paramref name="timestamp"/>.</summary>
+    /// <summary>
+    /// Ends the connection when a request has been under way since before <paramref name="timestamp"/>.
+    /// </summary>
     public void AbortIfOlderThan(long timestamp)
     {
         var startedAt = Volatile.Read(ref _startedAt);

@@ -1,8 +1,8 @@
 namespace GrainDb.LoadTool.Http;
 
 /// <summary>
-/// Repeats a request until it is answered with something that a repetition would not change. Only for requests that may be
-/// repeated whatever became of the first try: reads, and writes of a value that nobody else writes.
+/// Repeats a request until it is answered with something that a repetition would not change. Only for requests that may
+/// be repeated whatever became of the first try: reads, and writes of a value that nobody else writes.
 /// </summary>
 internal static class PatientClient
 {
@@ -13,7 +13,11 @@ internal static class PatientClient
 
     /// <summary>Sends it.</summary>
     /// <returns>Null when the last response is to be judged by the caller; else why there is none.</returns>
-    public static async Task<string?> SendAsync(HttpClientSession session, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    public static async Task<string?> SendAsync(
+        HttpClientSession session,
+        ReadOnlyMemory<byte> request,
+        CancellationToken cancellationToken
+    )
     {
         for (var attempt = 1; ; attempt++)
         {

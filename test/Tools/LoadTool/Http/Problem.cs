@@ -4,7 +4,9 @@ namespace GrainDb.LoadTool.Http;
 
 /// <summary>What an <c>application/problem+json</c> body says.</summary>
 /// <param name="Code">The problem's code; <c>http_STATUS</c> when the body is no problem document.</param>
-/// <param name="Outcome"><c>notApplied</c>, <c>unknown</c> or <c>applied</c>; <c>unknown</c> when the body does not say.</param>
+/// <param name="Outcome">
+/// <c>notApplied</c>, <c>unknown</c> or <c>applied</c>; <c>unknown</c> when the body does not say.
+/// </param>
 /// <param name="CurrentVersion">The version that made a condition fail; null when it is not named.</param>
 internal readonly record struct Problem(string Code, string Outcome, string? CurrentVersion)
 {
@@ -21,7 +23,8 @@ internal readonly record struct Problem(string Code, string Outcome, string? Cur
             return new(
                 Text(document.RootElement, "code") ?? $"http_{response.Status}",
                 Text(document.RootElement, "outcome") ?? "unknown",
-                Text(document.RootElement, "currentVersion"));
+                Text(document.RootElement, "currentVersion")
+            );
         }
         catch (JsonException)
         {
@@ -30,7 +33,9 @@ internal readonly record struct Problem(string Code, string Outcome, string? Cur
     }
 
     private static string? Text(JsonElement root, string name) =>
-        root.ValueKind == JsonValueKind.Object && root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+        root.ValueKind == JsonValueKind.Object
+        && root.TryGetProperty(name, out var value)
+        && value.ValueKind == JsonValueKind.String
             ? value.GetString()
             : null;
 }

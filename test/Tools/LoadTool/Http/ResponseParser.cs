@@ -6,9 +6,9 @@ namespace GrainDb.LoadTool.Http;
 
 /// <summary>
 /// Reads one HTTP/1.1 response after another from the bytes of one connection (RFC 9112): <c>Content-Length</c>,
-/// <c>chunked</c> with extensions and trailers, and bodies that end with the connection. Without pipelining: bytes beyond
-/// the response are an error. A chunked body is made contiguous in place, so that <see cref="Body"/> is always one span.
-/// Grows one buffer to the largest response seen and allocates nothing per response.
+/// <c>chunked</c> with extensions and trailers, and bodies that end with the connection. Without pipelining: bytes
+/// beyond the response are an error. A chunked body is made contiguous in place, so that <see cref="Body"/> is always
+/// one span. Grows one buffer to the largest response seen and allocates nothing per response.
 /// </summary>
 internal sealed class ResponseParser
 {
@@ -86,9 +86,7 @@ internal sealed class ResponseParser
     public bool Advance(int received)
     {
         _filled += received;
-        while (Step())
-        {
-        }
+        while (Step()) { }
 
         if (_phase == Phase.Done && _position != _filled)
             throw new ProtocolException($"{_filled - _position} bytes after the end of the response");
@@ -120,30 +118,39 @@ internal sealed class ResponseParser
     }
 
     /// <summary>The <c>ETag</c> without its quotes, or null.</summary>
-    public string? EntityTag() => TryGetHeader("ETag"u8, out var value) ? Encoding.ASCII.GetString(value.Trim((byte)'"')) : null;
+    public string? EntityTag() =>
+        TryGetHeader("ETag"u8, out var value) ? Encoding.ASCII.GetString(value.Trim((byte)'"')) : null;
 
-    private bool Step() => _phase switch
-    {
-        Phase.Head => ReadHead(),
-        Phase.FixedBody => ReadFixedBody(),
-        Phase.ChunkLine => ReadChunkLine(),
-        Phase.ChunkData => ReadChunkData(),
-        Phase.ChunkEnd => ReadChunkEnd(),
-        Phase.Trailers => ReadTrailer(),
-        Phase.UntilClose => ReadUntilClose(),
-        _ => false,
-    };
+    private bool Step() =>
+        _phase switch
+        {
+            Phase.Head => ReadHead(),
+            Phase.FixedBody => ReadFixedBody(),
+            Phase.ChunkLine => ReadChunkLine(),
+            Phase.ChunkData => ReadChunkData(),
+            Phase.ChunkEnd => ReadChunkEnd(),
+            Phase.Trailers => ReadTrailer(),
+            Phase.UntilClose => ReadUntilClose(),
+            _ => false,
+        };
 
     private bool ReadHead()
     {
         var unread = _buffer.AsSpan(_position, _filled - _position);
         var end = unread.IndexOf("\r\n\r\n"u8);
         if (end < 0)
-            return unread.Length <= MaxHeadBytes ? false : throw new ProtocolException($"head longer than {MaxHeadBytes} bytes");
+            return unread.Length <= MaxHeadBytes
+                ? false
+                : throw new ProtocolException($"head longer than {MaxHeadBytes} bytes");
 
         var head = unread[..(end + 2)];
         _position += end + 4;
-        if (head.Length < 14 || !head.StartsWith("HTTP/1.1 "u8) || !Utf8Parser.TryParse(head.Slice(9, 3), out int status, out var digits) || digits != 3)
+        if (
+            head.Length < 14
+            || !head.StartsWith("HTTP/1.1 "u8)
+            || !Utf8Parser.TryParse(head.Slice(9, 3), out int status, out var digits)
+            || digits != 3
+        )
             throw new ProtocolException("malformed status line");
         if (status is >= 100 and < 200)
             return true; // interim: the real head follows
@@ -167,7 +174,9 @@ internal sealed class ResponseParser
             if (name.Length == 14 && Ascii.EqualsIgnoreCase(name, "Content-Length"u8))
                 length = ParseLength(value, length);
             else if (name.Length == 17 && Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8))
-                chunked = Ascii.EqualsIgnoreCase(value, "chunked"u8) ? true : throw new ProtocolException("unknown transfer encoding");
+                chunked = Ascii.EqualsIgnoreCase(value, "chunked"u8)
+                    ? true
+                    : throw new ProtocolException("unknown transfer encoding");
             else if (name.Length == 10 && Ascii.EqualsIgnoreCase(name, "Connection"u8))
                 CloseAfter = Ascii.EqualsIgnoreCase(value, "close"u8);
         }
@@ -184,7 +193,12 @@ internal sealed class ResponseParser
 
     private static int ParseLength(ReadOnlySpan<byte> value, int before)
     {
-        if (!Utf8Parser.TryParse(value, out int length, out var used) || used != value.Length || length < 0 || length > MaxResponseBytes)
+        if (
+            !Utf8Parser.TryParse(value, out int length, out var used)
+            || used != value.Length
+            || length < 0
+            || length > MaxResponseBytes
+        )
             throw new ProtocolException("malformed or too large Content-Length");
         return before >= 0 && before != length ? throw new ProtocolException("two different Content-Lengths") : length;
     }
@@ -205,7 +219,10 @@ internal sealed class ResponseParser
             return false;
         var extension = line.IndexOf((byte)';');
         var digits = (extension < 0 ? line : line[..extension]).Trim((byte)' ');
-        if (!int.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out _remaining) || _remaining < 0)
+        if (
+            !int.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out _remaining)
+            || _remaining < 0
+        )
             throw new ProtocolException("malformed chunk size");
         _phase = _remaining == 0 ? Phase.Trailers : Phase.ChunkData;
         return true;
@@ -266,7 +283,11 @@ internal sealed class ResponseParser
         return true;
     }
 
-    private static bool NextHeader(scoped ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    private static bool NextHeader(
+        scoped ref ReadOnlySpan<byte> rest,
+        out ReadOnlySpan<byte> name,
+        out ReadOnlySpan<byte> value
+    )
     {
         name = value = default;
         if (rest.IsEmpty)

@@ -36,7 +36,8 @@ internal sealed class Watchdog : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _timer.Dispose();
 
-    private void Look() => AbortOlderThan(Stopwatch.GetTimestamp() - (long)(_timeout.TotalSeconds * Stopwatch.Frequency));
+    private void Look() =>
+        AbortOlderThan(Stopwatch.GetTimestamp() - (long)(_timeout.TotalSeconds * Stopwatch.Frequency));
 
     private void AbortOlderThan(long timestamp)
     {

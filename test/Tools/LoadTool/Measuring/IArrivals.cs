@@ -14,7 +14,9 @@ internal interface IArrivals
     const long Over = -1;
 }
 
-/// <summary>Closed loop: the next request as soon as the last one is answered, until <paramref name="until"/>.</summary>
+/// <summary>
+/// Closed loop: the next request as soon as the last one is answered, until <paramref name="until"/>.
+/// </summary>
 internal sealed class ClosedLoop(long until, CancellationToken cancellationToken) : IArrivals
 {
     /// <inheritdoc/>

@@ -4,8 +4,16 @@ using GrainDb.LoadTool.Workloads;
 
 namespace GrainDb.LoadTool.Measuring;
 
-/// <summary>The clients of one run: each sends a request, waits for its answer, judges it, and asks when the next is due.</summary>
-internal sealed class LoadRun(IReadOnlyList<Endpoint> endpoints, IWorkload[] workloads, IArrivals arrivals, bool openLoop, Recorder recorder)
+/// <summary>
+/// The clients of one run: each sends a request, waits for its answer, judges it, and asks when the next is due.
+/// </summary>
+internal sealed class LoadRun(
+    IReadOnlyList<Endpoint> endpoints,
+    IWorkload[] workloads,
+    IArrivals arrivals,
+    bool openLoop,
+    Recorder recorder
+)
 {
     /// <summary>One response in so many is looked into, not only at.</summary>
     public const int ThoroughEvery = 64;
@@ -50,9 +58,18 @@ internal sealed class LoadRun(IReadOnlyList<Endpoint> endpoints, IWorkload[] wor
             if (error is not null && cancellationToken.IsCancellationRequested)
                 return;
             var endedAt = Stopwatch.GetTimestamp();
-            var verdict = error is null ? workload.Judge(session.Response, sequence % ThoroughEvery == 0) : Verdict.Failure(error);
+            var verdict = error is null
+                ? workload.Judge(session.Response, sequence % ThoroughEvery == 0)
+                : Verdict.Failure(error);
             recorder.Completed(
-                kind, verdict, openLoop ? startedAt : endedAt, startedAt, endedAt, request.Length, error is null ? session.Response.WireBytes : 0);
+                kind,
+                verdict,
+                openLoop ? startedAt : endedAt,
+                startedAt,
+                endedAt,
+                request.Length,
+                error is null ? session.Response.WireBytes : 0
+            );
         }
     }
 }

@@ -5,15 +5,15 @@ using System.Threading.Tasks.Sources;
 namespace GrainDb.LoadTool.Measuring;
 
 /// <summary>
-/// Open loop: requests are due at a fixed rate, whether or not the server keeps up. A free client takes the oldest request
-/// that is due, and its latency counts from when it was due; so a stall of the server shows in every request that it
-/// delayed (no coordinated omission; Tene, "How NOT to Measure Latency").
+/// Open loop: requests are due at a fixed rate, whether or not the server keeps up. A free client takes the oldest
+/// request that is due, and its latency counts from when it was due; so a stall of the server shows in every request
+/// that it delayed (no coordinated omission; Tene, "How NOT to Measure Latency").
 /// </summary>
 internal sealed partial class OpenLoop : IArrivals, IDisposable
 {
     /// <summary>
-    /// The pacing thread sleeps at least this long: shorter sleeps cost CPU that the server needs, here and there, where every request becomes a wake-up of its own. What it adds
-    /// to a latency counts.
+    /// The pacing thread sleeps at least this long: shorter sleeps cost CPU that the server needs, here and there,
+    /// where every request becomes a wake-up of its own. What it adds to a latency counts.
     /// </summary>
     private static readonly long MinSleepTicks = Stopwatch.Frequency / 2_500;
 
@@ -63,8 +63,8 @@ internal sealed partial class OpenLoop : IArrivals, IDisposable
     }
 
     /// <summary>
-    /// When the requests were due that no client took, up to <paramref name="end"/>: an interrupted run ends before its time.
-    /// Meaningful once all clients have been told that it is over.
+    /// When the requests were due that no client took, up to <paramref name="end"/>: an interrupted run ends before its
+    /// time. Meaningful once all clients have been told that it is over.
     /// </summary>
     public IEnumerable<long> Untaken(long end)
     {
@@ -72,7 +72,10 @@ internal sealed partial class OpenLoop : IArrivals, IDisposable
             yield return Due(i);
     }
 
-    /// <summary>Waits for the pacing thread, unless it is the one that asks: a client that it released goes on there, and may be the last one.</summary>
+    /// <summary>
+    /// Waits for the pacing thread, unless it is the one that asks: a client that it released goes on there, and may be
+    /// the last one.
+    /// </summary>
     public void Dispose()
     {
         if (Thread.CurrentThread != _pacer)
@@ -95,9 +98,14 @@ internal sealed partial class OpenLoop : IArrivals, IDisposable
             {
                 while (_free.Count > 0 && Due(_next) <= now && Due(_next) < _until)
                     ready.Add((_free.Pop(), Due(_next++)));
-                // Not on this thread: whoever waits for the last client may dispose of this object, and so join this thread.
+                // Not on this thread: whoever waits for the last client may dispose of this object, and so join this
+                // thread.
                 while (over && _free.TryPop(out var waiter))
-                    ThreadPool.UnsafeQueueUserWorkItem(static waiter => waiter.Release(IArrivals.Over), waiter, preferLocal: false);
+                    ThreadPool.UnsafeQueueUserWorkItem(
+                        static waiter => waiter.Release(IArrivals.Over),
+                        waiter,
+                        preferLocal: false
+                    );
                 sleep = Math.Clamp(Due(_next) - now, MinSleepTicks, MaxSleepTicks);
             }
 
@@ -150,7 +158,11 @@ internal sealed partial class OpenLoop : IArrivals, IDisposable
 
         public ValueTaskSourceStatus GetStatus(short token) => _core.GetStatus(token);
 
-        public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-            _core.OnCompleted(continuation, state, token, flags);
+        public void OnCompleted(
+            Action<object?> continuation,
+            object? state,
+            short token,
+            ValueTaskSourceOnCompletedFlags flags
+        ) => _core.OnCompleted(continuation, state, token, flags);
     }
 }

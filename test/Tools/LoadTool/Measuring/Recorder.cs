@@ -38,8 +38,8 @@ internal sealed class Recorder
     public IReadOnlyDictionary<string, long> Errors => _errors;
 
     /// <summary>
-    /// Requests of all kinds whose answer, conflicts included, came within the window. Throughput is counted by this: in an
-    /// overloaded open loop what is answered in the window was due before it.
+    /// Requests of all kinds whose answer, conflicts included, came within the window. Throughput is counted by this:
+    /// in an overloaded open loop what is answered in the window was due before it.
     /// </summary>
     public long Answered { get; private set; }
 
@@ -58,7 +58,15 @@ internal sealed class Recorder
     /// <param name="endedAt">When its latency ends.</param>
     /// <param name="sent">Bytes of the request.</param>
     /// <param name="received">Bytes of the response.</param>
-    public void Completed(OperationKind kind, Verdict verdict, long counts, long startedAt, long endedAt, int sent, int received)
+    public void Completed(
+        OperationKind kind,
+        Verdict verdict,
+        long counts,
+        long startedAt,
+        long endedAt,
+        int sent,
+        int received
+    )
     {
         lock (_lock)
         {
@@ -93,8 +101,8 @@ internal sealed class Recorder
     }
 
     /// <summary>
-    /// Open loop: a request was due and never sent. It counts with the time that it had waited, a lower bound: leaving it
-    /// out would make an overloaded server look fast.
+    /// Open loop: a request was due and never sent. It counts with the time that it had waited, a lower bound: leaving
+    /// it out would make an overloaded server look fast.
     /// </summary>
     public void NeverStarted(OperationKind kind, long dueAt, long endedAt)
     {
@@ -127,7 +135,9 @@ internal sealed class OperationTotals(LongHistogram latency)
     /// <summary>Done as asked; in an open loop, of the requests that were due in the window.</summary>
     public long Succeeded { get; set; }
 
-    /// <summary>Done as asked, the answer within the window. Differs from <see cref="Succeeded"/> in an open loop only.</summary>
+    /// <summary>
+    /// Done as asked, the answer within the window. Differs from <see cref="Succeeded"/> in an open loop only.
+    /// </summary>
     public long SucceededInWindow { get; set; }
 
     /// <summary>Answered, but the condition did not hold.</summary>

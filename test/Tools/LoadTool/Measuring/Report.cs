@@ -39,7 +39,9 @@ internal sealed record Report
     /// <summary>CPU of this tool per answered request, in microseconds.</summary>
     public required double ClientMicrosecondsPerOperation { get; init; }
 
-    /// <summary>CPU of the servers per answered request, in microseconds, over all processes named; null when none was.</summary>
+    /// <summary>
+    /// CPU of the servers per answered request, in microseconds, over all processes named; null when none was.
+    /// </summary>
     public required double? ServerMicrosecondsPerOperation { get; init; }
 
     /// <summary>Growth of the servers' counters; empty when they serve none.</summary>
@@ -65,18 +67,26 @@ internal sealed record OperationReport
     public required LatencyReport? LatencyMilliseconds { get; init; }
 
     /// <summary>Summarizes the totals of a window.</summary>
-    public static OperationReport From(OperationTotals totals, double seconds) => new()
-    {
-        Succeeded = totals.Succeeded,
-        Conflicts = totals.Conflicts,
-        Failed = totals.Failed,
-        SucceededPerSecond = totals.SucceededInWindow / seconds,
-        LatencyMilliseconds = totals.Latency.TotalCount == 0 ? null : LatencyReport.From(totals.Latency),
-    };
+    public static OperationReport From(OperationTotals totals, double seconds) =>
+        new()
+        {
+            Succeeded = totals.Succeeded,
+            Conflicts = totals.Conflicts,
+            Failed = totals.Failed,
+            SucceededPerSecond = totals.SucceededInWindow / seconds,
+            LatencyMilliseconds = totals.Latency.TotalCount == 0 ? null : LatencyReport.From(totals.Latency),
+        };
 }
 
 /// <summary>Percentiles in milliseconds.</summary>
-internal sealed record LatencyReport(double Mean, double P50, double P90, double P99, [property: JsonPropertyName("p99.9")] double P999, double Max)
+internal sealed record LatencyReport(
+    double Mean,
+    double P50,
+    double P90,
+    double P99,
+    [property: JsonPropertyName("p99.9")] double P999,
+    double Max
+)
 {
     private const double MicrosecondsPerMillisecond = 1000;
 

@@ -17,7 +17,11 @@ internal sealed record OrderAccount(string Name, long Balance);
 /// <param name="Id">The order.</param>
 /// <param name="Lines">Article and pieces.</param>
 /// <param name="Account">Who pays.</param>
-internal sealed record PlacedOrder(string Id, IReadOnlyList<(OrderArticle Article, long Quantity)> Lines, OrderAccount Account)
+internal sealed record PlacedOrder(
+    string Id,
+    IReadOnlyList<(OrderArticle Article, long Quantity)> Lines,
+    OrderAccount Account
+)
 {
     /// <summary>What it costs at the prices of the run, in hundredths.</summary>
     public long Cost => Lines.Sum(line => line.Article.Price * line.Quantity);
@@ -33,8 +37,8 @@ internal sealed record PlacedOrder(string Id, IReadOnlyList<(OrderArticle Articl
 }
 
 /// <summary>
-/// The articles, accounts and orders of a run: few of each, so that orders meet. Of the full mix some find no stock, some no money, and some are more than the carrier takes; of
-/// the good one every order completes.
+/// The articles, accounts and orders of a run: few of each, so that orders meet. Of the full mix some find no stock,
+/// some no money, and some are more than the carrier takes; of the good one every order completes.
 /// </summary>
 /// <param name="run">Begins every name, so that runs do not meet.</param>
 /// <param name="isGood">Whether every order is to complete.</param>
@@ -66,9 +70,14 @@ internal sealed class OrderBook(string run, bool isGood)
             return new PlacedOrder(id, [(Articles[4], TooManyPieces)], account);
         var first = random.Next(4);
         (OrderArticle, long)[] lines = [(Articles[first], random.Next(1, 4))];
-        return new PlacedOrder(id, random.Next(2) == 0 ? lines : [.. lines, (Articles[(first + 1) % 4], random.Next(1, 3))], account);
+        return new PlacedOrder(
+            id,
+            random.Next(2) == 0 ? lines : [.. lines, (Articles[(first + 1) % 4], random.Next(1, 3))],
+            account
+        );
     }
 
     /// <summary>Hundredths as the server writes them.</summary>
-    public static string Text(long hundredths) => string.Create(CultureInfo.InvariantCulture, $"{hundredths / 100}.{hundredths % 100:00}");
+    public static string Text(long hundredths) =>
+        string.Create(CultureInfo.InvariantCulture, $"{hundredths / 100}.{hundredths % 100:00}");
 }

@@ -5,8 +5,9 @@ using System.Globalization;
 namespace GrainDb.LoadTool.Orders;
 
 /// <summary>
-/// Many clients place orders, each waiting for the end of one before the next; then the books are audited against what every order came to:
-/// what is missing in stock is what completed orders have, what is missing on accounts is what they cost, and each completed order, and no other, has a shipment.
+/// Many clients place orders, each waiting for the end of one before the next; then the books are audited against what
+/// every order came to: what is missing in stock is what completed orders have, what is missing on accounts is what
+/// they cost, and each completed order, and no other, has a shipment.
 /// </summary>
 internal sealed class OrderRun : IDisposable
 {
@@ -15,7 +16,12 @@ internal sealed class OrderRun : IDisposable
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) }) { Timeout = RequestTimeout };
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { UseProxy = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) }
+    )
+    {
+        Timeout = RequestTimeout,
+    };
     private readonly IReadOnlyList<string> _endpoints;
     private readonly OrderBook _book;
     private readonly string _name;
@@ -43,28 +49,46 @@ internal sealed class OrderRun : IDisposable
     {
         var client = new OrderClient(_http, _endpoints, 0);
         foreach (var article in _book.Articles)
-            await client.SetAsync($"/v1/inventory/{article.Sku}", new { available = article.Stock, price = OrderBook.Text(article.Price) }, cancellationToken);
+            await client.SetAsync(
+                $"/v1/inventory/{article.Sku}",
+                new { available = article.Stock, price = OrderBook.Text(article.Price) },
+                cancellationToken
+            );
         foreach (var account in _book.Accounts)
-            await client.SetAsync($"/v1/payments/accounts/{account.Name}", new { balance = OrderBook.Text(account.Balance) }, cancellationToken);
+            await client.SetAsync(
+                $"/v1/payments/accounts/{account.Name}",
+                new { balance = OrderBook.Text(account.Balance) },
+                cancellationToken
+            );
     }
 
     /// <summary>Places orders; returns when each has ended, or was waited for long enough.</summary>
     /// <param name="clients">Those who place them, each one after the other.</param>
-    /// <param name="goesOn">Whether another one is placed: which it would be, the first being 1, and how long it has been.</param>
+    /// <param name="goesOn">
+    /// Whether another one is placed: which it would be, the first being 1, and how long it has been.
+    /// </param>
     /// <param name="cancellationToken">Ends it.</param>
     public async Task RunAsync(int clients, Func<int, TimeSpan, bool> goesOn, CancellationToken cancellationToken)
     {
         var running = Stopwatch.StartNew();
-        await Task.WhenAll(Enumerable.Range(0, clients).Select(async number =>
-        {
-            var (client, random) = (new OrderClient(_http, _endpoints, number), new Random(number));
-            while (!cancellationToken.IsCancellationRequested && Interlocked.Increment(ref _placed) is var place && goesOn(place, running.Elapsed))
-            {
-                await OrderAsync(client, _book.Next($"{_name}-{place}", random), cancellationToken);
-                if (place % 16 == 0)
-                    await LookAsync(client, random, cancellationToken);
-            }
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, clients)
+                .Select(async number =>
+                {
+                    var (client, random) = (new OrderClient(_http, _endpoints, number), new Random(number));
+                    while (
+                        !cancellationToken.IsCancellationRequested
+                        && Interlocked.Increment(ref _placed) is var place
+                        && goesOn(place, running.Elapsed)
+                    )
+                    {
+                        await OrderAsync(client, _book.Next($"{_name}-{place}", random), cancellationToken);
+                        if (place % 16 == 0)
+                            await LookAsync(client, random, cancellationToken);
+                    }
+                })
+        );
     }
 
     /// <summary>What is wrong; empty when the books are right.</summary>
@@ -78,23 +102,36 @@ internal sealed class OrderRun : IDisposable
             _violations.Enqueue($"order {order.Id} was {order.Amount} and costs {OrderBook.Text(order.Cost)}");
         foreach (var article in _book.Articles)
         {
-            var sold = completed.Sum(order => order.Lines.Where(line => line.Article == article).Sum(line => line.Quantity));
-            var available = (await client.GetAsync($"/v1/inventory/{article.Sku}", cancellationToken))?.GetProperty("available").GetInt64();
+            var sold = completed.Sum(order =>
+                order.Lines.Where(line => line.Article == article).Sum(line => line.Quantity)
+            );
+            var available = (await client.GetAsync($"/v1/inventory/{article.Sku}", cancellationToken))
+                ?.GetProperty("available")
+                .GetInt64();
             if (available != article.Stock - sold)
-                _violations.Enqueue($"article {article.Sku}: {available} available; {article.Stock} at first, {sold} sold");
+                _violations.Enqueue(
+                    $"article {article.Sku}: {available} available; {article.Stock} at first, {sold} sold"
+                );
         }
 
         foreach (var account in _book.Accounts)
         {
             var paid = completed.Where(order => order.Account == account).Sum(order => order.Cost);
-            var balance = (await client.GetAsync($"/v1/payments/accounts/{account.Name}", cancellationToken))?.GetProperty("balance").GetString();
+            var balance = (await client.GetAsync($"/v1/payments/accounts/{account.Name}", cancellationToken))
+                ?.GetProperty("balance")
+                .GetString();
             if (balance != OrderBook.Text(account.Balance - paid))
-                _violations.Enqueue($"account {account.Name}: {balance}; {OrderBook.Text(account.Balance)} at first, {OrderBook.Text(paid)} paid");
+                _violations.Enqueue(
+                    $"account {account.Name}: {balance}; {OrderBook.Text(account.Balance)} at first, "
+                        + $"{OrderBook.Text(paid)} paid"
+                );
         }
 
         foreach (var order in _orders)
         {
-            var shipment = (await client.GetAsync($"/v1/shipments/{order.Id}", cancellationToken))?.GetProperty("status").GetString();
+            var shipment = (await client.GetAsync($"/v1/shipments/{order.Id}", cancellationToken))
+                ?.GetProperty("status")
+                .GetString();
             if (shipment == "created" != (order.Status == "completed"))
                 _violations.Enqueue($"order {order.Id} is {order.Status}, its shipment {shipment ?? "not there"}");
         }
@@ -126,9 +163,14 @@ internal sealed class OrderRun : IDisposable
     {
         var article = _book.Articles[random.Next(_book.Articles.Count)].Sku;
         var account = _book.Accounts[random.Next(_book.Accounts.Count)].Name;
-        if ((await client.GetAsync($"/v1/inventory/{article}", cancellationToken))?.GetProperty("available").GetInt64() is not >= 0)
+        if (
+            (await client.GetAsync($"/v1/inventory/{article}", cancellationToken))?.GetProperty("available").GetInt64()
+            is not >= 0
+        )
             _violations.Enqueue($"article {article} had less than nothing");
-        var balance = (await client.GetAsync($"/v1/payments/accounts/{account}", cancellationToken))?.GetProperty("balance").GetString();
+        var balance = (await client.GetAsync($"/v1/payments/accounts/{account}", cancellationToken))
+            ?.GetProperty("balance")
+            .GetString();
         if (!decimal.TryParse(balance, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _))
             _violations.Enqueue($"account {account} had {balance}");
     }

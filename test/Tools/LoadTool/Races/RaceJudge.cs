@@ -1,9 +1,9 @@
 namespace GrainDb.LoadTool.Races;
 
 /// <summary>
-/// Decides whether conditional increments of one key were exclusive. The winners must form one chain from the first version
-/// to the last: each version but the last has exactly one winner, whose new version is the next. A write of unknown outcome
-/// may stand for one missing link.
+/// Decides whether conditional increments of one key were exclusive. The winners must form one chain from the first
+/// version to the last: each version but the last has exactly one winner, whose new version is the next. A write of
+/// unknown outcome may stand for one missing link.
 /// </summary>
 internal static class RaceJudge
 {
@@ -12,7 +12,12 @@ internal static class RaceJudge
     /// <param name="first">Version before the race, where the counter was 0.</param>
     /// <param name="last">Version after it.</param>
     /// <param name="counter">The counter after it.</param>
-    public static IReadOnlyList<string> Judge(IReadOnlyCollection<RaceAttempt> attempts, string first, string last, long counter)
+    public static IReadOnlyList<string> Judge(
+        IReadOnlyCollection<RaceAttempt> attempts,
+        string first,
+        string last,
+        long counter
+    )
     {
         var problems = new List<string>();
         var winners = new Dictionary<string, string>();
@@ -27,7 +32,9 @@ internal static class RaceJudge
                     problems.Add($"two winners on {attempt.BasedOn}: {winners[attempt.BasedOn]} and {attempt.Version}");
                     break;
                 case RaceResult.Lost when string.CompareOrdinal(attempt.Version, attempt.BasedOn) <= 0:
-                    problems.Add($"a loser on {attempt.BasedOn} was told that {attempt.Version} is current, which is not newer");
+                    problems.Add(
+                        $"a loser on {attempt.BasedOn} was told that {attempt.Version} is current, which is not newer"
+                    );
                     break;
                 default:
                     break;
@@ -37,7 +44,9 @@ internal static class RaceJudge
         var unknown = attempts.Count(attempt => attempt.Result == RaceResult.Unknown);
         var links = Follow(winners, first, out var end);
         if (unknown == 0 && end != last)
-            problems.Add($"the chain of winners ends at {end} after {links} of {winners.Count} links; the key is at {last}");
+            problems.Add(
+                $"the chain of winners ends at {end} after {links} of {winners.Count} links; the key is at {last}"
+            );
         if (unknown == 0 && end == last && links != winners.Count)
             problems.Add($"{winners.Count - links} winners are outside the chain from {first} to {last}");
         var won = attempts.Count(attempt => attempt.Result == RaceResult.Won);

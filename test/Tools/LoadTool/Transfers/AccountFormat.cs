@@ -3,8 +3,8 @@ using System.Buffers.Text;
 namespace GrainDb.LoadTool.Transfers;
 
 /// <summary>
-/// The keys of accounts: <c>a</c> or <c>b</c> and 8 decimal digits, accounts with even numbers beginning with <c>a</c>. The keyspace is cut at
-/// <c>b</c>, so that the letter says which of its two ranges an account is in.
+/// The keys of accounts: <c>a</c> or <c>b</c> and 8 decimal digits, accounts with even numbers beginning with <c>a</c>.
+/// The keyspace is cut at <c>b</c>, so that the letter says which of its two ranges an account is in.
 /// </summary>
 internal static class AccountFormat
 {
@@ -30,7 +30,12 @@ internal static class AccountFormat
     public static bool TryRead(ReadOnlySpan<byte> text, out int account)
     {
         account = 0;
-        if (text.Length != Length || text[0] is not ((byte)'a' or (byte)'b') || !Utf8Parser.TryParse(text[1..], out int half, out var used) || used != Digits)
+        if (
+            text.Length != Length
+            || text[0] is not ((byte)'a' or (byte)'b')
+            || !Utf8Parser.TryParse(text[1..], out int half, out var used)
+            || used != Digits
+        )
             return false;
         account = (half * 2) + (text[0] - 'a');
         return true;

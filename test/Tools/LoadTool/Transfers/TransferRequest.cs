@@ -4,8 +4,9 @@ using GrainDb.LoadTool.Http;
 namespace GrainDb.LoadTool.Transfers;
 
 /// <summary>
-/// A <c>POST /v1/transact</c> that takes from one account and gives to another, if the first has what its client believes; patched in place.
-/// The current balance is read along, so that a client that was wrong knows it for the next try.
+/// A <c>POST /v1/transact</c> that takes from one account and gives to another, if the first has what its client
+/// believes; patched in place. The current balance is read along, so that a client that was wrong knows it for the next
+/// try.
 /// </summary>
 internal sealed class TransferRequest
 {
@@ -27,10 +28,11 @@ internal sealed class TransferRequest
     public TransferRequest(string keyspace)
     {
         var body =
-            $$"""{"checks":[{"keyspace":"{{keyspace}}","key":"{{Source}}","value":{{Balance}}}],"reads":[{"keyspace":"{{keyspace}}","key":"{{Source}}"}],"""
+            $$"""{"checks":[{"keyspace":"{{keyspace}}","key":"{{Source}}","value":{{Balance}}}]"""
+            + $$""","reads":[{"keyspace":"{{keyspace}}","key":"{{Source}}"}],"""
             + $$$"""
-            "writes":[{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Source}}}","by":-{{{Amount}}}}},{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Target}}}","by":{{{Amount}}}}}]}
-            """;
+                "writes":[{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Source}}}","by":-{{{Amount}}}}},{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Target}}}","by":{{{Amount}}}}}]}
+                """;
         _bytes = RequestText.WithBody("POST", "/v1/transact", "application/json", Encoding.ASCII.GetBytes(body));
         var text = Encoding.ASCII.GetString(_bytes);
         _sources = Find(text, Source);
@@ -66,7 +68,11 @@ internal sealed class TransferRequest
     private static int[] Find(string text, string mark)
     {
         var positions = new List<int>();
-        for (var at = text.IndexOf(mark, StringComparison.Ordinal); at >= 0; at = text.IndexOf(mark, at + mark.Length, StringComparison.Ordinal))
+        for (
+            var at = text.IndexOf(mark, StringComparison.Ordinal);
+            at >= 0;
+            at = text.IndexOf(mark, at + mark.Length, StringComparison.Ordinal)
+        )
             positions.Add(at);
         return [.. positions];
     }

@@ -6,15 +6,24 @@ using GrainDb.LoadTool.Workloads;
 namespace GrainDb.LoadTool.Transfers;
 
 /// <summary>
-/// Transfers between two accounts, each one transaction: a check that the giver has what the client believes, and two increments. Balances come
-/// from the results; one that is not known yet costs a read, counted as such. A check that does not hold, and a lost race, are conflicts.
+/// Transfers between two accounts, each one transaction: a check that the giver has what the client believes, and two
+/// increments. Balances come from the results; one that is not known yet costs a read, counted as such. A check that
+/// does not hold, and a lost race, are conflicts.
 /// </summary>
 /// <param name="keyspace">Keyspace of the accounts.</param>
 /// <param name="accounts">Choice of accounts.</param>
 /// <param name="ranges">1: both accounts in one range; 2: one in each.</param>
-/// <param name="known">Balances by account, shared by all clients; <see cref="Unknown"/>. Races on it cost conflicts, never correctness.</param>
+/// <param name="known">
+/// Balances by account, shared by all clients; <see cref="Unknown"/>. Races on it cost conflicts, never correctness.
+/// </param>
 /// <param name="random">Source of amounts.</param>
-internal sealed class TransferWorkload(string keyspace, IKeyDistribution accounts, int ranges, long[] known, Random random) : IWorkload
+internal sealed class TransferWorkload(
+    string keyspace,
+    IKeyDistribution accounts,
+    int ranges,
+    long[] known,
+    Random random
+) : IWorkload
 {
     /// <summary>A balance that nobody has read yet.</summary>
     public const long Unknown = long.MinValue;
@@ -48,14 +57,20 @@ internal sealed class TransferWorkload(string keyspace, IKeyDistribution account
         var (source, target) = (_source, _target);
         if (_kind == OperationKind.Get)
         {
-            if (response.Status == 200 && Utf8Parser.TryParse(response.Body, out long balance, out var used) && used == response.Body.Length)
+            if (
+                response.Status == 200
+                && Utf8Parser.TryParse(response.Body, out long balance, out var used)
+                && used == response.Body.Length
+            )
             {
                 Volatile.Write(ref known[source], balance);
                 return Verdict.Success;
             }
 
             _source = -1;
-            return response.Status == 200 ? Verdict.Failure(TransportErrors.WrongContent) : Verdict.Failure(Problem.Read(response).Code);
+            return response.Status == 200
+                ? Verdict.Failure(TransportErrors.WrongContent)
+                : Verdict.Failure(Problem.Read(response).Code);
         }
 
         _source = -1;
@@ -81,9 +96,12 @@ internal sealed class TransferWorkload(string keyspace, IKeyDistribution account
             return Verdict.Success;
         }
 
-        var balance = results.GetArrayLength() == 1 && results[0].GetProperty("found").GetBoolean() && long.TryParse(results[0].GetProperty("value").GetString(), out var value)
-            ? value
-            : Unknown;
+        var balance =
+            results.GetArrayLength() == 1
+            && results[0].GetProperty("found").GetBoolean()
+            && long.TryParse(results[0].GetProperty("value").GetString(), out var value)
+                ? value
+                : Unknown;
         Volatile.Write(ref known[source], balance);
         return balance == Unknown ? Verdict.Failure(TransportErrors.WrongContent) : Verdict.Conflict;
     }
@@ -98,8 +116,7 @@ internal sealed class TransferWorkload(string keyspace, IKeyDistribution account
             target = accounts.Next();
             if ((source % 2 == target % 2) != (ranges == 1))
                 target ^= 1;
-        }
-        while (target == source);
+        } while (target == source);
 
         return (source, target);
     }

@@ -4,19 +4,32 @@ using GrainDb.LoadTool.Http;
 namespace GrainDb.LoadTool.Workloads;
 
 /// <summary>
-/// Writes with <c>If-Match</c> on the version that the clients saw last, as a client that keeps what it read would do: one
-/// request per operation. A version that is not known yet costs a read, counted as such. A lost race is a conflict, and its
-/// answer carries the version for the next try.
+/// Writes with <c>If-Match</c> on the version that the clients saw last, as a client that keeps what it read would do:
+/// one request per operation. A version that is not known yet costs a read, counted as such. A lost race is a conflict,
+/// and its answer carries the version for the next try.
 /// </summary>
 /// <param name="options">Sizes.</param>
 /// <param name="keys">Choice of keys.</param>
-/// <param name="known">Versions by key, shared by all clients; 0 is unknown. Races on it cost conflicts, never correctness.</param>
+/// <param name="known">
+/// Versions by key, shared by all clients; 0 is unknown. Races on it cost conflicts, never correctness.
+/// </param>
 /// <param name="random">Source of filler.</param>
-internal sealed class CompareAndSetWorkload(WorkloadOptions options, IKeyDistribution keys, ulong[] known, Random random) : IWorkload
+internal sealed class CompareAndSetWorkload(
+    WorkloadOptions options,
+    IKeyDistribution keys,
+    ulong[] known,
+    Random random
+) : IWorkload
 {
     private readonly RequestTemplate _get = RequestTemplate.Get(options.Keyspace);
-    private readonly RequestTemplate _put = Filled(RequestTemplate.PutIfMatch(options.Keyspace, options.ValueBytes), random);
-    private readonly RequestTemplate _create = Filled(RequestTemplate.PutIfAbsent(options.Keyspace, options.ValueBytes), random);
+    private readonly RequestTemplate _put = Filled(
+        RequestTemplate.PutIfMatch(options.Keyspace, options.ValueBytes),
+        random
+    );
+    private readonly RequestTemplate _create = Filled(
+        RequestTemplate.PutIfAbsent(options.Keyspace, options.ValueBytes),
+        random
+    );
     private int _key = -1;
     private OperationKind _kind;
     private bool _absent;
@@ -78,5 +91,7 @@ internal sealed class CompareAndSetWorkload(WorkloadOptions options, IKeyDistrib
     }
 
     private static ulong Parse(string? version) =>
-        ulong.TryParse(version, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? value : 0;
+        ulong.TryParse(version, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+            ? value
+            : 0;
 }

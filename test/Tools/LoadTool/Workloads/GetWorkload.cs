@@ -25,7 +25,8 @@ internal sealed class GetWorkload(WorkloadOptions options, IKeyDistribution keys
         // The length costs nothing to check; the content and the ETag are checked in the sample.
         if (response.Body.Length != options.ValueBytes)
             return Verdict.Failure(TransportErrors.WrongContent);
-        return thorough && (!ValueFormat.Matches(response.Body, _key, options.ValueBytes) || response.EntityTag() is null)
+        return
+            thorough && (!ValueFormat.Matches(response.Body, _key, options.ValueBytes) || response.EntityTag() is null)
             ? Verdict.Failure(TransportErrors.WrongContent)
             : Verdict.Success;
     }

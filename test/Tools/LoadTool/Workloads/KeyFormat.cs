@@ -2,7 +2,9 @@ using System.Buffers.Text;
 
 namespace GrainDb.LoadTool.Workloads;
 
-/// <summary>The keys of the workloads: <c>k</c> and 8 decimal digits, so that order by bytes is order by number.</summary>
+/// <summary>
+/// The keys of the workloads: <c>k</c> and 8 decimal digits, so that order by bytes is order by number.
+/// </summary>
 internal static class KeyFormat
 {
     /// <summary>Most keys, bounded by the memory for known versions rather than by the digits.</summary>
@@ -27,6 +29,9 @@ internal static class KeyFormat
     public static bool TryRead(ReadOnlySpan<byte> text, out int key)
     {
         key = 0;
-        return text.Length == Length && text[0] == 'k' && Utf8Parser.TryParse(text[1..], out key, out var used) && used == Digits;
+        return text.Length == Length
+            && text[0] == 'k'
+            && Utf8Parser.TryParse(text[1..], out key, out var used)
+            && used == Digits;
     }
 }

@@ -32,6 +32,8 @@ internal sealed class PutWorkload : IWorkload
     {
         if (response.Status is not (200 or 201))
             return Verdict.Failure(Problem.Read(response).Code);
-        return thorough && response.EntityTag() is null ? Verdict.Failure(TransportErrors.WrongContent) : Verdict.Success;
+        return thorough && response.EntityTag() is null
+            ? Verdict.Failure(TransportErrors.WrongContent)
+            : Verdict.Success;
     }
 }

@@ -34,7 +34,8 @@ internal sealed class RequestTemplate
     public Span<byte> Value => _bytes.AsSpan(_bytes.Length - _valueBytes);
 
     /// <summary>A read of a key.</summary>
-    public static RequestTemplate Get(string keyspace, string headers = "") => new($"GET /v1/kv/{keyspace}/{KeyMark} HTTP/1.1\r\n{RequestText.Host}{headers}\r\n", 0);
+    public static RequestTemplate Get(string keyspace, string headers = "") =>
+        new($"GET /v1/kv/{keyspace}/{KeyMark} HTTP/1.1\r\n{RequestText.Host}{headers}\r\n", 0);
 
     /// <summary>A read of rows from a key on.</summary>
     public static RequestTemplate Scan(string keyspace, int limit) =>
@@ -48,18 +49,21 @@ internal sealed class RequestTemplate
         new(
             $"PUT /v1/kv/{keyspace}/{KeyMark} HTTP/1.1\r\n{RequestText.Host}Content-Type: application/octet-stream\r\n"
                 + $"Content-Length: {valueBytes}\r\n{headers}\r\n",
-            valueBytes);
+            valueBytes
+        );
 
     /// <summary>A write on the condition that the version is the current one.</summary>
     public static RequestTemplate PutIfMatch(string keyspace, int valueBytes) =>
         Put(keyspace, valueBytes, $"If-Match: \"{VersionMark}\"\r\n");
 
     /// <summary>A write on the condition that the key does not exist.</summary>
-    public static RequestTemplate PutIfAbsent(string keyspace, int valueBytes) => Put(keyspace, valueBytes, "If-None-Match: *\r\n");
+    public static RequestTemplate PutIfAbsent(string keyspace, int valueBytes) =>
+        Put(keyspace, valueBytes, "If-None-Match: *\r\n");
 
     /// <summary>Patches the key.</summary>
     public void SetKey(int key) => KeyFormat.Write(key, _bytes.AsSpan(_keyAt, KeyFormat.Length));
 
     /// <summary>Patches the version of the condition.</summary>
-    public void SetVersion(ulong version) => version.TryFormat(_bytes.AsSpan(_versionAt, VersionMark.Length), out _, "x16");
+    public void SetVersion(ulong version) =>
+        version.TryFormat(_bytes.AsSpan(_versionAt, VersionMark.Length), out _, "x16");
 }

@@ -26,8 +26,8 @@ internal sealed class ScanWorkload(WorkloadOptions options, IKeyDistribution key
     }
 
     /// <summary>
-    /// At least one row and at most the limit, none before the start. A hash-partitioned keyspace may return fewer rows and
-    /// in another order, so neither the full count nor the order can be demanded here.
+    /// At least one row and at most the limit, none before the start. A hash-partitioned keyspace may return fewer rows
+    /// and in another order, so neither the full count nor the order can be demanded here.
     /// </summary>
     private bool IsRight(ReadOnlySpan<byte> body)
     {
@@ -39,6 +39,8 @@ internal sealed class ScanWorkload(WorkloadOptions options, IKeyDistribution key
         if (rows > options.ScanLimit || (rows == 0 && !document.RootElement.TryGetProperty("cursor", out _)))
             return false;
         var start = KeyFormat.Text(_start);
-        return items.EnumerateArray().All(item => string.CompareOrdinal(item.GetProperty("key").GetString(), start) >= 0);
+        return items
+            .EnumerateArray()
+            .All(item => string.CompareOrdinal(item.GetProperty("key").GetString(), start) >= 0);
     }
 }

@@ -12,7 +12,9 @@ internal static class ValueFormat
     /// <summary>Smallest value that holds the key.</summary>
     public const int MinBytes = KeyFormat.Length;
 
-    /// <summary>Fills a value once with bytes that do not compress to nothing; then only <see cref="Write"/> is needed.</summary>
+    /// <summary>
+    /// Fills a value once with bytes that do not compress to nothing; then only <see cref="Write"/> is needed.
+    /// </summary>
     public static void Fill(Span<byte> value, Random random)
     {
         foreach (ref var b in value)

@@ -31,7 +31,9 @@ internal sealed record WorkloadOptions
     /// <summary>uniform or zipf.</summary>
     public required string Distribution { get; init; }
 
-    /// <summary>Number of accounts of transfers, even; they begin with <see cref="TransferAccounts.InitialBalance"/>.</summary>
+    /// <summary>
+    /// Number of accounts of transfers, even; they begin with <see cref="TransferAccounts.InitialBalance"/>.
+    /// </summary>
     public int Accounts { get; init; } = DefaultAccounts;
 
     /// <summary>Ranges of one transfer, 1 or 2.</summary>
@@ -48,32 +50,48 @@ internal sealed record WorkloadOptions
 
     /// <summary>Options that <see cref="From"/> reads.</summary>
     public static readonly string[] Names =
-        ["workload", "keyspace", "keys", "value-bytes", "scan-limit", "read-share", "distribution", "accounts", "ranges", "consistency", "seed"];
+    [
+        "workload",
+        "keyspace",
+        "keys",
+        "value-bytes",
+        "scan-limit",
+        "read-share",
+        "distribution",
+        "accounts",
+        "ranges",
+        "consistency",
+        "seed",
+    ];
 
     /// <summary>Reads the command line.</summary>
-    public static WorkloadOptions From(Arguments arguments) => FromNamed(arguments, arguments.Choice("workload", "mixed", "put", "get", "cas", "scan", "mixed", TransferName));
+    public static WorkloadOptions From(Arguments arguments) =>
+        FromNamed(arguments, arguments.Choice("workload", "mixed", "put", "get", "cas", "scan", "mixed", TransferName));
 
-    private static WorkloadOptions FromNamed(Arguments arguments, string name) => new()
-    {
-        Name = name,
-        // The accounts have a keyspace of their own, cut where they need it.
-        Keyspace = KeyspaceName(arguments, name == TransferName ? TransferName : "default"),
-        Keys = arguments.Integer("keys", 100_000, 1, KeyFormat.MaxKeys),
-        ValueBytes = arguments.Integer("value-bytes", 256, ValueFormat.MinBytes, 16 * 1024 * 1024),
-        ScanLimit = arguments.Integer("scan-limit", 100, 1, 10_000),
-        ReadShare = arguments.Number("read-share", 0.9, 0, 1),
-        Accounts = EvenAccounts(arguments),
-        Ranges = arguments.Integer("ranges", DefaultRanges, 1, 2),
-        Distribution = arguments.Choice("distribution", "uniform", "uniform", "zipf"),
-        Consistency = arguments.Choice("consistency", "", "", "one", "quorum", "all"),
-        Seed = arguments.Integer("seed", 1, 0, int.MaxValue),
-    };
+    private static WorkloadOptions FromNamed(Arguments arguments, string name) =>
+        new()
+        {
+            Name = name,
+            // The accounts have a keyspace of their own, cut where they need it.
+            Keyspace = KeyspaceName(arguments, name == TransferName ? TransferName : "default"),
+            Keys = arguments.Integer("keys", 100_000, 1, KeyFormat.MaxKeys),
+            ValueBytes = arguments.Integer("value-bytes", 256, ValueFormat.MinBytes, 16 * 1024 * 1024),
+            ScanLimit = arguments.Integer("scan-limit", 100, 1, 10_000),
+            ReadShare = arguments.Number("read-share", 0.9, 0, 1),
+            Accounts = EvenAccounts(arguments),
+            Ranges = arguments.Integer("ranges", DefaultRanges, 1, 2),
+            Distribution = arguments.Choice("distribution", "uniform", "uniform", "zipf"),
+            Consistency = arguments.Choice("consistency", "", "", "one", "quorum", "all"),
+            Seed = arguments.Integer("seed", 1, 0, int.MaxValue),
+        };
 
     /// <summary>The keyspace's name, which goes into paths as it is.</summary>
     public static string KeyspaceName(Arguments arguments, string otherwise)
     {
         var name = arguments.Text("keyspace", otherwise);
-        return name.Length is > 0 and <= 64 && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_' or '.')
+        return
+            name.Length is > 0 and <= 64
+            && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_' or '.')
             ? name
             : throw new UsageException($"--keyspace {name}: 1 to 64 of a-z 0-9 - _ .");
     }
@@ -96,19 +114,35 @@ internal sealed record WorkloadOptions
         var zeta = Distribution == "zipf" ? ZipfDistribution.Zeta(Accounts) : 0;
         var known = new long[Accounts];
         Array.Fill(known, TransferWorkload.Unknown);
-        return [.. Enumerable.Range(0, clients).Select(client => new Random(SeedOf(client))).Select(random => new TransferWorkload(
-            Keyspace, Distribution == "zipf" ? new ZipfDistribution(Accounts, zeta, random) : new UniformDistribution(Accounts, random), Ranges, known, random))];
+        return
+        [
+            .. Enumerable
+                .Range(0, clients)
+                .Select(client => new Random(SeedOf(client)))
+                .Select(random => new TransferWorkload(
+                    Keyspace,
+                    Distribution == "zipf"
+                        ? new ZipfDistribution(Accounts, zeta, random)
+                        : new UniformDistribution(Accounts, random),
+                    Ranges,
+                    known,
+                    random
+                )),
+        ];
     }
 
     private static int EvenAccounts(Arguments arguments)
     {
         var accounts = arguments.Integer("accounts", DefaultAccounts, 4, 1_000_000);
-        return accounts % 2 == 0 ? accounts : throw new UsageException($"--accounts {accounts}: must be even, one half for each range");
+        return accounts % 2 == 0
+            ? accounts
+            : throw new UsageException($"--accounts {accounts}: must be even, one half for each range");
     }
 
     private IWorkload ForClient(Random random, double zeta, ulong[] known)
     {
-        IKeyDistribution keys = Distribution == "zipf" ? new ZipfDistribution(Keys, zeta, random) : new UniformDistribution(Keys, random);
+        IKeyDistribution keys =
+            Distribution == "zipf" ? new ZipfDistribution(Keys, zeta, random) : new UniformDistribution(Keys, random);
         return Name switch
         {
             "put" => new PutWorkload(this, keys, random),

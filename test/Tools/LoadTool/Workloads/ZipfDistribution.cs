@@ -2,7 +2,8 @@ namespace GrainDb.LoadTool.Workloads;
 
 /// <summary>
 /// Zipfian ranks by inversion (Gray et al., "Quickly Generating Billion-Record Synthetic Databases", SIGMOD 1994), with
-/// YCSB's exponent, and scattered over the key space so that the hot keys are not neighbours (YCSB's "scrambled zipfian").
+/// YCSB's exponent, and scattered over the key space so that the hot keys are not neighbours (YCSB's "scrambled
+/// zipfian").
 /// </summary>
 internal sealed class ZipfDistribution : IKeyDistribution
 {
@@ -51,8 +52,8 @@ internal sealed class ZipfDistribution : IKeyDistribution
     }
 
     /// <summary>
-    /// The step that scatters ranks over keys: near the golden section of their number and without a common factor with it,
-    /// so that <c>rank × step mod keys</c> is a bijection.
+    /// The step that scatters ranks over keys: near the golden section of their number and without a common factor with
+    /// it, so that <c>rank × step mod keys</c> is a bijection.
     /// </summary>
     private static long ScatterStep(int keys)
     {
