@@ -143,7 +143,8 @@ public sealed class DataVerbTests(ClusterFixture fixture)
         var seller = _user.Piping(
             "\uFEFF"
                 + """
-                {"checks": [{"keyspace":"default","key":"stock","atLeast":3}], "writes": [{"increment":{"keyspace":"default","key":"stock","by":-3}}]}
+                {"checks": [{"keyspace":"default","key":"stock","atLeast":3}],
+                 "writes": [{"increment":{"keyspace":"default","key":"stock","by":-3}}]}
                 """
         );
 

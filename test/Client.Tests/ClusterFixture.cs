@@ -38,7 +38,8 @@ public sealed class ClusterFixture : IAsyncLifetime
             "sale",
             1,
             """
-            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"paid"}]}
+            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release",
+                       "waitFor":"paid"}]}
             """
         );
     }

@@ -11,7 +11,8 @@ namespace GrainDb.Api.Conflicts;
 /// A position in the list of a keyspace's conflicts, as text. It is the <see cref="OpaqueText"/> of these fields,
 /// big-endian:
 /// <code>
-/// u8 version, 1 · 8 bytes hash of the keyspace (first of SHA-256) · u64 time of resolution · 16 bytes actor, u64 counter of the winner
+/// u8 version, 1 · 8 bytes hash of the keyspace (first of SHA-256) · u64 time of resolution
+/// · 16 bytes actor, u64 counter of the winner
 /// </code>
 /// </summary>
 internal static class ConflictCursor

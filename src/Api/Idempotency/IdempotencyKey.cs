@@ -63,8 +63,9 @@ internal static class IdempotencyKey
         if (Unquote(key) is { } bare)
             // A key in two pairs of quotes has no other form, else three texts would be the same key.
             return Unquote(bare) is null ? bare : null;
-        var quoted =
-            $"\"{key.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+        var escaped = key.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal);
+        var quoted = $"\"{escaped}\"";
         return quoted.Length <= TransactionLimits.MaxIdempotencyKeyLength ? quoted : null;
     }
 

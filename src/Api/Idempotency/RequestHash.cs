@@ -45,14 +45,19 @@ internal sealed class RequestHash
     {
         if (key is null)
             return null;
-        var hash = new RequestHash(
-            write.Kind switch
-            {
-                EventualWriteKind.Put => "PUT /v1/kv",
-                EventualWriteKind.Delete => "DELETE /v1/kv",
-                _ => "POST /v1/crdt",
-            }
-        ).Add(keyspace).Add(write.Key.Span).Add(write.Value.Span).Add(write.ContentType).Add(write.Context.Span).Add((ulong)(write.TimeToLive?.Ticks ?? 0));
+        var route = write.Kind switch
+        {
+            EventualWriteKind.Put => "PUT /v1/kv",
+            EventualWriteKind.Delete => "DELETE /v1/kv",
+            _ => "POST /v1/crdt",
+        };
+        var hash = new RequestHash(route)
+            .Add(keyspace)
+            .Add(write.Key.Span)
+            .Add(write.Value.Span)
+            .Add(write.ContentType)
+            .Add(write.Context.Span)
+            .Add((ulong)(write.TimeToLive?.Ticks ?? 0));
         if (write.Operation is { } operation)
         {
             hash.Add((ulong)operation.Action).Add(unchecked((ulong)operation.By)).Add((ulong)operation.Fields.Count);

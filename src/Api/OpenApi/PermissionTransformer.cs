@@ -22,8 +22,8 @@ internal sealed class PermissionTransformer : IOpenApiOperationTransformer
         )
             return Task.CompletedTask;
         var role = Permission.NameOf(permission.Role);
-        operation.Description =
-            $"{operation.Description}\n\nRole: {role}{(permission.AdmitsScopes ? ", also with scopes" : "")}.".TrimStart();
+        var scopes = permission.AdmitsScopes ? ", also with scopes" : "";
+        operation.Description = $"{operation.Description}\n\nRole: {role}{scopes}.".TrimStart();
         operation.AddExtension("x-role", new JsonNodeExtension(JsonValue.Create(role)));
         operation.AddExtension("x-scopes", new JsonNodeExtension(JsonValue.Create(permission.AdmitsScopes)));
         return Task.CompletedTask;

@@ -73,11 +73,13 @@ internal static class OrderBinder
             if (!IsName(lines[i]?.Sku))
                 throw Wrong($"lines[{i}].sku", lines[i]?.Sku, $"it must be {NameRule}");
             if (lines[i]!.Quantity is not (>= 1 and <= OrderLimits.MaxQuantity))
+            {
+                var quantity = lines[i]!.Quantity?.ToString(System.Globalization.CultureInfo.InvariantCulture);
                 throw BadInput.Request(
-                    $"The JSON body is wrong at $.lines[{i}].quantity: it is "
-                        + $"{(lines[i]!.Quantity?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "missing")}; it must be a whole number from 1 to "
-                        + $"{OrderLimits.MaxQuantity}."
+                    $"The JSON body is wrong at $.lines[{i}].quantity: it is {quantity ?? "missing"}; "
+                        + $"it must be a whole number from 1 to {OrderLimits.MaxQuantity}."
                 );
+            }
         }
 
         return IsName(body.Payment?.Account)

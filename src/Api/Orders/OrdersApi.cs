@@ -144,8 +144,11 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
             ? Duration.Read(WaitParameter, text, TimeSpan.Zero, MaxWait)
             : TimeSpan.Zero;
 
-    private static string IdOf(string idempotencyKey) =>
-        $"order-{Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes($"POST /v1/orders {idempotencyKey}")).AsSpan(0, 16))}";
+    private static string IdOf(string idempotencyKey)
+    {
+        var hash = SHA256.HashData(Encoding.ASCII.GetBytes($"POST /v1/orders {idempotencyKey}"));
+        return $"order-{Convert.ToHexStringLower(hash.AsSpan(0, 16))}";
+    }
 
     private static Failure NotFound(string id) =>
         Failure.NotApplied(ErrorCode.OrderNotFound, $"There is no order '{QueryParameters.Shorten(id)}'.");

@@ -48,11 +48,9 @@ internal static class MoneyBinder
             JsonValueKind.Number => value.GetRawText(),
             _ => null,
         };
-        return Money.TryParse(text, out var money)
-            ? money
-            : throw BadInput.Request(
-                $"The JSON body is wrong at $.{member}: it is "
-                    + $"{(text is null ? "missing, or neither a string nor a number" : $"'{QueryParameters.Shorten(text)}'")}; it must be {Money.Syntax}."
-            );
+        if (Money.TryParse(text, out var money))
+            return money;
+        var found = text is null ? "missing, or neither a string nor a number" : $"'{QueryParameters.Shorten(text)}'";
+        throw BadInput.Request($"The JSON body is wrong at $.{member}: it is {found}; it must be {Money.Syntax}.");
     }
 }

@@ -9,7 +9,8 @@ internal sealed class StatusVerb()
         "status",
         """
         Say whether the cluster is healthy, and list its nodes.
-        Also lists ranges with a problem, and operations that run. Exit code 1: a node is down, or a replica does not work.
+        Also lists ranges with a problem, and operations that run.
+        Exit code 1: a node is down, or a replica does not work.
         Example: graindb status --endpoint http://localhost:8080
         """
     )

@@ -33,7 +33,8 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
         catch (InvalidOperationException)
         {
             throw new VerbException(
-                @"A string has half of a surrogate pair (\ud800 to \udfff). Use key64 or value64 for bytes that are not text."
+                @"A string has half of a surrogate pair (\ud800 to \udfff). "
+                    + "Use key64 or value64 for bytes that are not text."
             );
         }
     }

@@ -13,7 +13,8 @@ namespace GrainDb.Engine.Mvcc;
 /// 21      ...     entries: keys ascending, within a key newest first
 ///
 /// entry
-///         1       flags: 1 tombstone, 2 expires, 4 same key as the entry before, 8 tombstone with a value; all others 0
+///         1       flags: 1 tombstone, 2 expires, 4 same key as the entry before, 8 tombstone with a value;
+///                 all others 0
 ///         varint  unless flag 4: bytes that the key shares with the key before
 ///         varint  unless flag 4: bytes that follow
 ///         n       unless flag 4: those bytes

@@ -12,7 +12,8 @@ namespace GrainDb.Engine.Records;
 /// u8  flags           1 transaction, 2 idempotency stamp, 4 the first key had a live version, 8 other participants
 /// 16  transaction     only with flag 1 (big-endian)
 /// u64 deadline        only with flag 1: of the transaction
-/// u16 participants, each: i64 range   only with flag 8, which requires flag 1: the other participants, which have prepared and wait for this decision
+/// u16 participants, each: i64 range   only with flag 8, which requires flag 1: the other participants,
+///                                     which have prepared and wait for this decision
 /// ... stamp           only with flag 2: <see cref="StampCodec"/>
 /// ... writes          as in <see cref="RangeWriteCodec"/>
 /// </code>

@@ -6,7 +6,8 @@ namespace GrainDb.Engine.Records;
 /// <summary>
 /// A configuration in records and checkpoints (little endian):
 /// <code>
-/// u8 version (1) | u8 voters | u8 outgoing | voters, then outgoing, each: u8 bytes of the name, name (UTF-8), 16 bytes id (big-endian GUID)
+/// u8 version (1) | u8 voters | u8 outgoing
+/// | voters, then outgoing, each: u8 bytes of the name, name (UTF-8), 16 bytes id (big-endian GUID)
 /// </code>
 /// </summary>
 public static class ConfigurationCodec

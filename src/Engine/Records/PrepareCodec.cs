@@ -15,7 +15,8 @@ namespace GrainDb.Engine.Records;
 /// u8  flags            1 idempotency stamp, 2 the first key had a live version
 /// u16 participants, each: i64 range; the first is the anchor
 /// ... stamp            only with flag 1: <see cref="StampCodec"/>
-/// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit, 8 the tombstone has stored bytes
+/// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit,
+///                                8 the tombstone has stored bytes
 ///                      u16 key length, key
 ///                      u64 time to live in milliseconds   only with flag 2
 ///                      u64 expires at                     only with flag 4, which older programs cannot read

@@ -7,7 +7,8 @@ namespace GrainDb.Engine.Records;
 /// <summary>
 /// Payload of a <see cref="RangeRecordType.Split"/> record (little endian):
 /// <code>
-/// u8 version (1) | u64 generation | i64 new range | varint length, first key of the new range | voters of the new range (<see cref="ConfigurationCodec"/>)
+/// u8 version (1) | u64 generation | i64 new range | varint length, first key of the new range
+/// | voters of the new range (<see cref="ConfigurationCodec"/>)
 /// </code>
 /// </summary>
 public static class SplitCodec

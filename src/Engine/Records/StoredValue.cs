@@ -9,7 +9,8 @@ namespace GrainDb.Engine.Records;
 /// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its writer (the API key, if
 /// there was one), its media type and its value. A tombstone has only origin and writer.
 /// <code>
-/// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range; any other code: no origin
+/// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range;
+///              any other code: no origin
 /// 16           only with 253 and 254: the transaction (big-endian)
 /// u64          only with 254: the prepare timestamp, little-endian
 ///

@@ -20,7 +20,8 @@ namespace GrainDb.Engine.Replication;
 /// </para>
 /// Peers, readers, leases and membership stand in the other parts of this class.
 /// </summary>
-#pragma warning disable CA1001 // Its buffers are managed memory, and a flush may still be reading one when leadership is over.
+// Its buffers are managed memory, and a flush may still be reading one when leadership is over.
+#pragma warning disable CA1001
 internal sealed partial class ReplicatedLog
 #pragma warning restore CA1001
 {

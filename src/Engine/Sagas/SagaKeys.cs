@@ -12,9 +12,10 @@ namespace GrainDb.Engine.Sagas;
 /// {bucket}/log/{id}/{sequence}    a row of the saga's log; 6 digits, from 000000
 /// {bucket}/live/{id}              the index entry (<see cref="SagaIndexRow"/>) of a saga that has not ended
 /// {bucket}/ended/{id}             the index entry of a saga that has ended
-/// {bucket}/over/{second}/{id}     an ended saga by the time of its end (Unix time, 12 digits), with its definition (<see cref="SagaOver"/>)
-/// {bucket}/quoted/{id}/{start}/{step}   marks a step whose calls send the Idempotency-Key in quotes; the ticks of the saga's start
-///                                 tell it from a later saga with the same id
+/// {bucket}/over/{second}/{id}     an ended saga by the time of its end (Unix time, 12 digits),
+///                                 with its definition (<see cref="SagaOver"/>)
+/// {bucket}/quoted/{id}/{start}/{step}   marks a step whose calls send the Idempotency-Key in quotes; the ticks of
+///                                 the saga's start tell it from a later saga with the same id
 /// definition/{name}/{version}     a definition; the version has 10 digits
 /// </code>
 /// </summary>

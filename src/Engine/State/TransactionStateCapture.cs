@@ -15,9 +15,12 @@ namespace GrainDb.Engine.State;
 /// u32 entries
 /// section 1, prepared, oldest first:      u64 prepare timestamp | u32 length, payload of the prepare record
 /// section 2, decisions remembered,
-/// section 3, commits decided here, oldest first: 16 transaction | u64 commit timestamp, 0: aborted | u64 remembered until
-/// section 4, results by idempotency key, oldest first: u64 commit timestamp | u8 1 existed | u64 stored at | stamp (<see cref="StampCodec"/>)
-/// section 5, commits decided here that are not settled, oldest first: 16 transaction | u64 commit timestamp | u16 others, each: i64 range
+/// section 3, commits decided here, oldest first:
+///            16 transaction | u64 commit timestamp, 0: aborted | u64 remembered until
+/// section 4, results by idempotency key, oldest first:
+///            u64 commit timestamp | u8 1 existed | u64 stored at | stamp (<see cref="StampCodec"/>)
+/// section 5, commits decided here that are not settled, oldest first:
+///            16 transaction | u64 commit timestamp | u16 others, each: i64 range
 /// section 6, decisions forgotten for lack of room: u64 latest start of their transactions
 /// section 7, closed: u8 1
 /// section 8, ids of writes that were forgotten: u64 latest of first attempts | u64 latest of repetitions

@@ -21,7 +21,8 @@ namespace GrainDb.Grains.Failover;
 /// write the same keys, so it is listed once. Its value has a row of its own, because it may be as large as a row can
 /// be. Keys, big-endian:
 /// <code>
-/// keyspace | u8 0 | u64 its creation | u64 inverted timestamp of the intent, or else of the version | 16 bytes SHA-256 of the key | u8 kind
+/// keyspace | u8 0 | u64 its creation | u64 inverted timestamp of the intent, or else of the version
+///          | 16 bytes SHA-256 of the key | u8 kind
 /// kind: 0 a version, as JSON; 1 its value; 2 an intent, as JSON; 3 its value. A version hides its intent.
 /// </code>
 /// </summary>

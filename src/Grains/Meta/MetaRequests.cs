@@ -67,7 +67,8 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
             );
     }
 
-    /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange}, CancellationToken)"/>
+    /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange},
+    ///     CancellationToken)"/>
     public async Task<bool> TryChangeAsync(
         MetaSnapshot based,
         CatalogRow catalog,
@@ -75,7 +76,8 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
         CancellationToken cancellationToken
     ) => (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
 
-    /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange}, IdempotencyStamp?, CancellationToken)"/>
+    /// <inheritdoc cref="MetaCache.TryChangeAsync(MetaSnapshot, CatalogRow, IEnumerable{MetaChange},
+    ///     IdempotencyStamp?, CancellationToken)"/>
     public Task<MetaChangeResult> TryChangeAsync(
         MetaSnapshot based,
         CatalogRow catalog,

@@ -10,7 +10,8 @@ namespace GrainDb.Grains.Node;
 /// </summary>
 /// <param name="write">Writes a checkpoint, and blocks meanwhile. Must not throw.</param>
 /// <param name="time">The time provider that limits the rate.</param>
-#pragma warning disable CA1001 // The fields hold no unmanaged resources, and callers may still wait for the turn after the replica was closed.
+// The fields hold no unmanaged resources, and callers may still wait for the turn after the replica was closed.
+#pragma warning disable CA1001
 internal sealed class CheckpointTurn(Func<CheckpointPace?, CancellationToken, Lsn?> write, TimeProvider time)
 #pragma warning restore CA1001
 {

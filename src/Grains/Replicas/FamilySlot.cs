@@ -10,7 +10,8 @@ namespace GrainDb.Grains.Replicas;
 /// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in
 /// its <see cref="Turn"/>.
 /// </summary>
-#pragma warning disable CA1001 // Nothing unmanaged behind its fields, and callers may wait on a slot that was just removed.
+// Nothing unmanaged behind its fields, and callers may wait on a slot that was just removed.
+#pragma warning disable CA1001
 internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 #pragma warning restore CA1001
 {

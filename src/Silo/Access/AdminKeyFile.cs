@@ -28,10 +28,13 @@ internal sealed class AdminKeyFile(
     /// Creates a key unless the database has a valid admin key. Of nodes that start together, one does.
     /// </summary>
     /// <returns>What to tell the operator.</returns>
-    public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken) =>
-        await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken)
-            ? $"the first admin key is in {path}"
-            : $"the oldest admin key is '{(await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken)).Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
+    public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken)
+    {
+        if (await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken))
+            return $"the first admin key is in {path}";
+        var current = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
+        return $"the oldest admin key is '{current.Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
+    }
 
     /// <summary>Creates one more key unless the file exists.</summary>
     /// <returns>What to tell the operator.</returns>

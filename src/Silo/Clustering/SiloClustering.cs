@@ -93,7 +93,8 @@ public static class SiloClustering
 
     private static void AddDirectory(ISiloBuilder silo)
     {
-#pragma warning disable ORLEANSEXP003 // With the default directory the death of one silo deactivates healthy ranges on the others; this one does not.
+        // With the default directory the death of one silo deactivates healthy ranges on the others; this one does not.
+#pragma warning disable ORLEANSEXP003
         silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
 

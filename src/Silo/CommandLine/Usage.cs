@@ -28,7 +28,8 @@ public static class Usage
 
             Both:
             {Options(SettingScope.Both)}
-                --config FILE         JSON file with a GrainDb section; wins over ./appsettings.json, not over environment and command line
+                --config FILE         JSON file with a GrainDb section; wins over ./appsettings.json,
+                                      not over environment and command line
 
             Client of a running database (graindb VERB --help has the options):
               graindb VERB [--endpoint URL] [--json] [options]
@@ -38,12 +39,15 @@ public static class Usage
               graindb wal inspect DIR   print the log in DIR
               graindb wal verify DIR    check the log in DIR
 
-              graindb migrate-membership --node NAME [--data DIR] [--region NAME]   change a stopped database over to its own membership
+              graindb migrate-membership --node NAME [--data DIR] [--region NAME]
+                                        change a stopped database over to its own membership
               graindb --help | --version
 
-            You can also give each setting in the GrainDb section of a configuration file, or in the environment (GrainDb__SiloPort=11111).
+            You can also give each setting in the GrainDb section of a configuration file, or in the environment
+            (GrainDb__SiloPort=11111).
             Exit codes: 0 stopped by an operator, 1 failed while running or wal verify found problems, 2 did not start.
-            Exit codes of verbs: 0 done, 1 the answer is no, 2 wrong command line or file, 3 refused or unreachable, 4 outcome unknown.
+            Exit codes of verbs: 0 done, 1 the answer is no, 2 wrong command line or file, 3 refused or unreachable,
+              4 outcome unknown.
             """;
 
     public static string Version

@@ -72,9 +72,11 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         if (options.RequiresKeys && Cluster?.Origin?.Founder is not null)
             await errors.WriteLineAsync("graindb: requests need an API key; `graindb init` wrote the first admin key");
         else if (options.RequiresKeys)
-            await errors.WriteLineAsync(
-                $"graindb: requests need an API key; {await file.EnsureFirstAsync(Path.Combine(directory, AdminKeyFile.DefaultName), cancellationToken)}"
-            );
+        {
+            var keyPath = Path.Combine(directory, AdminKeyFile.DefaultName);
+            var notice = await file.EnsureFirstAsync(keyPath, cancellationToken);
+            await errors.WriteLineAsync($"graindb: requests need an API key; {notice}");
+        }
     }
 
     private async Task AnnounceAsync(RunningNode node, CancellationToken cancellationToken)

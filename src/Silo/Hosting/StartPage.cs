@@ -62,7 +62,8 @@ internal static class StartPage
             <body>
             <h1>GrainDb</h1>
             <p>{{HtmlEncoder.Default.Encode(Usage.Version)}}, a distributed, transactional key-value database.</p>
-            <p><strong><a href="/console">Open the console</a></strong> to see the health of the cluster, its keys and its sagas.</p>
+            <p><strong><a href="/console">Open the console</a></strong>
+            to see the health of the cluster, its keys and its sagas.</p>
             <h2>Try it</h2>
             <p>Store a value, read it, see its versions:</p>
             <pre>{{curl}} -X PUT -d hello {{url}}/v1/kv/default/greeting
@@ -70,7 +71,8 @@ internal static class StartPage
             {{curl}} {{url}}/v1/history/default/greeting</pre>
             <h2>Go on</h2>
             <dl>
-            <dt><a href="/docs">API reference</a></dt><dd>All routes, with examples to run (<a href="/openapi/v1.json">OpenAPI document</a>).</dd>
+            <dt><a href="/docs">API reference</a></dt>
+            <dd>All routes, with examples to run (<a href="/openapi/v1.json">OpenAPI document</a>).</dd>
             <dt><a href="/dashboard">Dashboard</a></dt><dd>Grains and calls of the Orleans cluster.</dd>
             <dt><a href="/metrics">Metrics</a></dt><dd>For Prometheus.</dd>
             <dt><a href="/health/ready">Readiness</a></dt><dd>Whether this server is ready, and if not, why.</dd>

@@ -54,7 +54,10 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         Assert.Equal(("put", FeedCursor.Format(Hash, FakeFeed.PositionOf(1))), (text.Event, text.Id));
         var version = FakeFeed.PositionOf(1).Timestamp;
         Assert.Equal(
-            $$"""{"keyspace":"default","key":"a/1","version":"{{version}}","prev":"000000000000002a","txnId":"{{transaction}}","contentType":"text/plain","value":"two\nlines"}""",
+            $$"""{"keyspace":"default","key":"a/1","version":"{{version}}","prev":"000000000000002a","""
+                + $$"""
+                "txnId":"{{transaction}}","contentType":"text/plain","value":"two\nlines"}
+                """,
             text.Data.GetRawText()
         );
         Assert.Equal(1, (await stream.NextAsync()).Data.GetProperty("json").GetProperty("a").GetInt32());
@@ -65,8 +68,9 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         );
         var deleted = await stream.NextAsync();
         Assert.Equal("delete", deleted.Event);
+        var deletedAt = FakeFeed.PositionOf(4).Timestamp;
         Assert.Equal(
-            $$"""{"keyspace":"default","key":"a/1","version":"{{FakeFeed.PositionOf(4).Timestamp}}","prev":"{{FakeFeed.PositionOf(1).Timestamp}}"}""",
+            $$"""{"keyspace":"default","key":"a/1","version":"{{deletedAt}}","prev":"{{version}}"}""",
             deleted.Data.GetRawText()
         );
     }

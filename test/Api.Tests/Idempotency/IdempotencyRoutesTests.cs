@@ -234,7 +234,9 @@ public sealed class IdempotencyRoutesTests : IAsyncLifetime
     public async Task A_repeated_batch_repeats_its_writes_and_reads_anew()
     {
         const string Body = """
-            {"ops":[{"put":{"keyspace":"default","key":"a","value":"1"}},{"get":{"keyspace":"default","key":"a"}},{"delete":{"keyspace":"default","key":"b"}}]}
+            {"ops":[{"put":{"keyspace":"default","key":"a","value":"1"}},
+                    {"get":{"keyspace":"default","key":"a"}},
+                    {"delete":{"keyspace":"default","key":"b"}}]}
             """;
         var first = await SendAsync(HttpMethod.Post, "/v1/batch", Body);
         Assert.False(IsReplay(first));
@@ -298,8 +300,11 @@ public sealed class IdempotencyRoutesTests : IAsyncLifetime
             request.Content = new StringContent("41")
         );
         const string Body = """
-            {"checks":[{"keyspace":"default","key":"n","value":"41"}],"reads":[{"keyspace":"default","key":"n"},{"keyspace":"default","prefix":"n"},{"keyspace":"default","key":"none"}],
-             "writes":[{"increment":{"keyspace":"default","key":"n"}},{"put":{"keyspace":"default","key":"m","value":"x"}}]}
+            {"checks":[{"keyspace":"default","key":"n","value":"41"}],
+             "reads":[{"keyspace":"default","key":"n"},{"keyspace":"default","prefix":"n"},
+                      {"keyspace":"default","key":"none"}],
+             "writes":[{"increment":{"keyspace":"default","key":"n"}},
+                       {"put":{"keyspace":"default","key":"m","value":"x"}}]}
             """;
         var first = await SendAsync(HttpMethod.Post, "/v1/transact", Body);
         Assert.False(IsReplay(first));

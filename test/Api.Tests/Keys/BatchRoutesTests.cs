@@ -168,7 +168,8 @@ public sealed class BatchRoutesTests : IAsyncLifetime
         var tooLong = new string('x', KeyLimits.DefaultMaxValueBytes + 1);
         var results = await PostAsync(
             $$$"""
-            {"ops":[{"put":{"keyspace":"default","key":"a","value":"{{{tooLong}}}"}},{"put":{"keyspace":"default","key":"b","value":"x"}}]}
+            {"ops":[{"put":{"keyspace":"default","key":"a","value":"{{{tooLong}}}"}},
+                    {"put":{"keyspace":"default","key":"b","value":"x"}}]}
             """
         );
         Assert.Equal([413, 201], StatusesOf(results));

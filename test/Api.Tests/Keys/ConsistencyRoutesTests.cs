@@ -288,8 +288,14 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
                 + """{"region":"eu","range":19,"node":"node1","role":"follower"}"""
                 + $$""","readTimestamp":"{{Header(read, KeyHeaders.ReadTimestamp)}}","stalenessMs":7"""
                 + ""","leader":"node2","epoch":9,"replicas":["""
-                + """{"node":"node1","id":"00000000-0000-0000-0000-000000000001","role":"follower","state":"member","lsn":40,"applied":39,"lag":2,"detail":null},"""
-                + """{"node":"node2","id":"00000000-0000-0000-0000-000000000002","role":"leader","state":"member","lsn":42,"applied":41,"lag":0,"detail":null},"""
+                + """{"node":"node1","id":"00000000-0000-0000-0000-000000000001","role":"follower","state":"""
+                + """
+                "member","lsn":40,"applied":39,"lag":2,"detail":null},
+                """
+                + """{"node":"node2","id":"00000000-0000-0000-0000-000000000002","role":"leader","state":"""
+                + """
+                "member","lsn":42,"applied":41,"lag":0,"detail":null},
+                """
                 + """{"node":"node3","id":null,"role":"follower","state":"unreachable","lsn":0,"applied":0"""
                 + ""","lag":0,"detail":"the node does not answer"}],"replicasDetail":null}""",
             explained.GetRawText()

@@ -22,15 +22,18 @@ public sealed class TransactRoutesTests : IAsyncLifetime
     {
         await TransactAsync(
             """
-            {"writes":[{"put":{"keyspace":"default","key":"a/1","value":"one"}},{"put":{"keyspace":"default","key":"a/2","json":{"n": 2}}},
+            {"writes":[{"put":{"keyspace":"default","key":"a/1","value":"one"}},
+                       {"put":{"keyspace":"default","key":"a/2","json":{"n": 2}}},
                        {"put":{"keyspace":"default","key64":"_w","value64":"AP8"}}]}
             """
         );
         var response = await TransactAsync(
             """
             {"isolation":"serializable",
-             "checks":[{"keyspace":"default","key":"a/1","value":"one"},{"keyspace":"default","key":"none","exists":false}],
-             "reads":[{"keyspace":"default","key":"a/1"},{"keyspace":"default","key":"none"},{"keyspace":"default","prefix":"a/","limit":10},{"keyspace":"default","key64":"_w=="}],
+             "checks":[{"keyspace":"default","key":"a/1","value":"one"},
+                       {"keyspace":"default","key":"none","exists":false}],
+             "reads":[{"keyspace":"default","key":"a/1"},{"keyspace":"default","key":"none"},
+                      {"keyspace":"default","prefix":"a/","limit":10},{"keyspace":"default","key64":"_w=="}],
              "writes":[{"put":{"keyspace":"default","key":"a/1","value":"new","contentType":"text/html","ttl":"1h"}},
                        {"delete":{"keyspace":"default","key":"a/2"}},
                        {"increment":{"keyspace":"default","key":"n","by":-5}},
@@ -89,7 +92,9 @@ public sealed class TransactRoutesTests : IAsyncLifetime
     {
         var response = await TransactAsync(
             """
-            {"checks":[{"keyspace":"default","key":"stock","atLeast":1},{"keyspace":"default","key":"stock","atMost":0},{"keyspace":"default","key":"stock","atMost":-1}],
+            {"checks":[{"keyspace":"default","key":"stock","atLeast":1},
+                       {"keyspace":"default","key":"stock","atMost":0},
+                       {"keyspace":"default","key":"stock","atMost":-1}],
              "writes":[{"increment":{"keyspace":"default","key":"stock","by":-1}}]}
             """
         );
@@ -109,8 +114,12 @@ public sealed class TransactRoutesTests : IAsyncLifetime
         await TransactAsync("""{"writes":[{"put":{"keyspace":"default","key":"a","value":"one"}}]}""");
         var response = await TransactAsync(
             """
-            {"checks":[{"keyspace":"default","key":"a","exists":true},{"keyspace":"default","key":"a","version":"00000000000000ff"},{"keyspace":"default","key64":"YQ","exists":false},
-                       {"keyspace":"default","key":"a","json":{"x": 1}},{"keyspace":"default","key":"a","value64":"AP8"},{"keyspace":"default","key":"a","value":"two"}],
+            {"checks":[{"keyspace":"default","key":"a","exists":true},
+                       {"keyspace":"default","key":"a","version":"00000000000000ff"},
+                       {"keyspace":"default","key64":"YQ","exists":false},
+                       {"keyspace":"default","key":"a","json":{"x": 1}},
+                       {"keyspace":"default","key":"a","value64":"AP8"},
+                       {"keyspace":"default","key":"a","value":"two"}],
              "reads":[{"keyspace":"default","key":"a"}],"writes":[{"delete":{"keyspace":"default","key":"a"}}]}
             """
         );

@@ -43,7 +43,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_reader_that_comes_and_goes_gets_every_acknowledged_version_once_while_leaders_move_and_a_node_is_killed()
+    public async Task A_restarting_reader_gets_every_acknowledged_version_once_while_leaders_move_and_a_node_is_killed()
     {
         await CreateAsync("busy", KeyspacePartitioning.Hash, partitions: 4);
         await using var reader = new RestartingReader(_cluster, node: 0, "busy");

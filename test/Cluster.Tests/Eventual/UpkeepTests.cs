@@ -25,7 +25,7 @@ public sealed class UpkeepTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task The_keyspace_cache_is_created_once_also_in_a_database_of_before_and_stays_away_when_it_was_deleted()
+    public async Task The_keyspace_cache_is_created_once_also_in_an_older_database_and_stays_away_once_deleted()
     {
         await using var cluster = await StartAsync(new StorageOptions());
         var cache = await cluster.Keyspaces(0).GetAsync("cache", CancellationToken);

@@ -13,10 +13,13 @@ public sealed class OrderSagaTests(OrderCluster cluster) : IClassFixture<OrderCl
 {
     private const string BankDefinition = """
         {"steps":[
-          {"name":"reserve_inventory","service":"inventory","action":"reserve","compensation":"release","input":{"lines":"$.input.lines"}},
-          {"name":"charge_payment","service":"payment-at-a-bank","action":"charge","compensation":"refund","retry":{"firstPause":"5ms","longestPause":"20ms","backwardAttempts":3},
+          {"name":"reserve_inventory","service":"inventory","action":"reserve","compensation":"release",
+           "input":{"lines":"$.input.lines"}},
+          {"name":"charge_payment","service":"payment-at-a-bank","action":"charge","compensation":"refund",
+           "retry":{"firstPause":"5ms","longestPause":"20ms","backwardAttempts":3},
            "input":{"account":"$.input.payment.account","amount":"$.steps.reserve_inventory.amount"}},
-          {"name":"create_shipment","service":"shipping","action":"create","compensation":"cancel","kind":"pivot","input":{"order":"$.id","customer":"$.input.customer","lines":"$.input.lines"}}
+          {"name":"create_shipment","service":"shipping","action":"create","compensation":"cancel","kind":"pivot",
+           "input":{"order":"$.id","customer":"$.input.customer","lines":"$.input.lines"}}
         ]}
         """;
 

@@ -57,7 +57,8 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
             "PUT /v1/saga-definitions/far/1",
             201,
             """
-            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","input":{"lines":"$.input.lines"},
+            {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release",
+                       "input":{"lines":"$.input.lines"},
                        "timeout":"1s","retry":{"forwardAttempts":1000,"longestPause":"1s"}}]}
             """
         );

@@ -14,11 +14,14 @@ internal sealed class SagaClient(GrainDbCluster cluster)
     /// <summary>A definition: two compensatable steps, a pivot, a retriable one.</summary>
     public const string Definition = """
         {"steps":[
-          {"name":"first","service":"recorded","action":"do","compensation":"undo","retry":{"firstPause":"10ms","longestPause":"50ms","backwardAttempts":3}},
-          {"name":"second","service":"recorded","action":"do","compensation":"undo","retry":{"firstPause":"10ms","longestPause":"50ms","forwardAttempts":3},
+          {"name":"first","service":"recorded","action":"do","compensation":"undo",
+           "retry":{"firstPause":"10ms","longestPause":"50ms","backwardAttempts":3}},
+          {"name":"second","service":"recorded","action":"do","compensation":"undo",
+           "retry":{"firstPause":"10ms","longestPause":"50ms","forwardAttempts":3},
            "input":{"of":"$.steps.first.did","n":"$.input.n"}},
           {"name":"pivot","service":"recorded","action":"do","compensation":"undo","kind":"pivot"},
-          {"name":"last","service":"recorded","action":"do","kind":"retriable","retry":{"firstPause":"10ms","longestPause":"50ms"}}
+          {"name":"last","service":"recorded","action":"do","kind":"retriable",
+           "retry":{"firstPause":"10ms","longestPause":"50ms"}}
         ]}
         """;
 

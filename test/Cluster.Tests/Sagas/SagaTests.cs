@@ -210,7 +210,10 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
     {
         await _client.DefineAsync(
             "waits",
-            """{"steps":[{"name":"one","service":"recorded","action":"do","compensation":"undo","waitFor":"paid","input":"$.signals.paid.by"}]}"""
+            """
+            {"steps":[{"name":"one","service":"recorded","action":"do","compensation":"undo",
+                       "waitFor":"paid","input":"$.signals.paid.by"}]}
+            """
         );
         await _client.StartAsync(0, "signal", "waits");
         var waiting = await _client.UntilAsync(1, "signal", "waiting");
@@ -250,7 +253,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
     }
 
     [Fact]
-    public async Task A_compensation_that_keeps_failing_is_stuck_is_listed_and_ends_by_a_persons_word_against_which_no_late_call_acts()
+    public async Task A_compensation_that_keeps_failing_is_listed_as_stuck_a_person_ends_it_and_no_late_call_acts()
     {
         _service.Scripts["pivot"] = Once("stuck", (_, _) =>
             Task.FromResult<SagaCallResult?>(new(SagaCallStatus.Rejected, default, "no"))
@@ -332,7 +335,8 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
                 "bad",
                 1,
                 """
-                {"steps":[{"name":"a b","service":"recorded","action":"do"},{"name":"two","service":"recorded","action":"do","kind":"pivot","input":"$.steps.three"}]}
+                {"steps":[{"name":"a b","service":"recorded","action":"do"},
+                          {"name":"two","service":"recorded","action":"do","kind":"pivot","input":"$.steps.three"}]}
                 """
             )
         ).Failure!;

@@ -116,7 +116,10 @@ public sealed class SilentNodeTests : IAsyncLifetime
                 : Task.FromResult<SagaCallResult?>(new(SagaCallStatus.Unknown, default, "409") { IsInProgress = true });
         await _client.DefineAsync(
             "once",
-            """{"steps":[{"name":"slow","service":"recorded","action":"do","compensation":"undo","timeout":"10m","retry":{"forwardAttempts":1}}]}"""
+            """
+            {"steps":[{"name":"slow","service":"recorded","action":"do","compensation":"undo",
+                       "timeout":"10m","retry":{"forwardAttempts":1}}]}
+            """
         );
         Assert.Null((await _client.StartAsync(2, "cut", "once")).Failure);
         await _nodes.Cluster.UntilAsync(() => Task.FromResult(calls > 0));

@@ -43,7 +43,10 @@ public sealed class WireContractTests
         {
             yield return $"interface {Alias(grain)}";
             foreach (var method in grain.GetMethods().OrderBy(Alias, StringComparer.Ordinal))
-                yield return $"  {Alias(method)}({string.Join(", ", method.GetParameters().Select(parameter => Name(parameter.ParameterType)))}) -> {Name(method.ReturnType)}";
+            {
+                var parameters = method.GetParameters().Select(parameter => Name(parameter.ParameterType));
+                yield return $"  {Alias(method)}({string.Join(", ", parameters)}) -> {Name(method.ReturnType)}";
+            }
         }
 
         foreach (var record in Records(assembly))

@@ -100,8 +100,10 @@ public sealed class SagaDefinitionJsonTests
     public void Any_bytes_are_read_or_told_and_never_thrown_at()
     {
         var random = new Random(1);
-        var json =
-            """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","retry":{"factor":1.5}}],"deadline":"1h"}"""u8.ToArray();
+        var json = (
+            """{"steps":[{"name":"one","service":"s","action":"do","kind":"pivot","retry":{"factor":1.5}}]"""u8
+            + ""","deadline":"1h"}"""u8
+        ).ToArray();
         for (var i = 0; i < 20_000; i++)
         {
             var damaged = json.ToArray();

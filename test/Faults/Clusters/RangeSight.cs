@@ -16,8 +16,13 @@ internal sealed record RangeSight(
         && Replicas.Count == replicationFactor
         && Replicas.All(replica => replica is { State: "member", Lag: 0 });
 
-    public override string ToString() =>
-        $"range {Id} leader {Leader ?? "none"} epoch {Epoch}: {string.Join(", ", Replicas.Select(replica => $"{replica.Node} {replica.State} lsn {replica.Lsn} lag {replica.Lag} {replica.Detail}"))}";
+    public override string ToString()
+    {
+        var replicas = Replicas.Select(replica =>
+            $"{replica.Node} {replica.State} lsn {replica.Lsn} lag {replica.Lag} {replica.Detail}"
+        );
+        return $"range {Id} leader {Leader ?? "none"} epoch {Epoch}: {string.Join(", ", replicas)}";
+    }
 }
 
 /// <summary>One of its replicas.</summary>

@@ -14,8 +14,10 @@ internal sealed record TimedRequest(string Kind, string Node, TimeSpan Invoked, 
 /// </summary>
 internal sealed class EveryRequest(History history, ClientPatience patience) : IAsyncDisposable
 {
-    private const string Signalled =
-        """{"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release","waitFor":"go"}]}""";
+    private const string Signalled = """
+        {"steps":[{"name":"reserve","service":"inventory","action":"reserve","compensation":"release",
+                   "waitFor":"go"}]}
+        """;
 
     private const string Order =
         """ "customer":"Ada","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"} """;

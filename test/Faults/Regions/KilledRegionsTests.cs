@@ -14,7 +14,8 @@ public sealed class KilledRegionsTests
     /// <summary>The accounts and lists lie under the prefixes <c>0/</c> to <c>5/</c>.</summary>
     private const string Homes = """
         {"regions":{"home":"eu","rules":[
-          {"prefix":"1/","home":"us"},{"prefix":"2/","home":"ap"},{"prefix":"4/","home":"us","survive":"region"},{"prefix":"5/","home":"ap","readers":["eu"]}]}}
+          {"prefix":"1/","home":"us"},{"prefix":"2/","home":"ap"},
+          {"prefix":"4/","home":"us","survive":"region"},{"prefix":"5/","home":"ap","readers":["eu"]}]}}
         """;
 
     private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(FaultRun.Duration is null ? 0 : 30);

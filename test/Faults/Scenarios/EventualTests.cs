@@ -247,10 +247,11 @@ public sealed class EventualTests
             });
             if (wrong.IsEmpty)
                 break;
+            var examples = wrong.Take(Shown).Select(each => $"{each.Key.Node.Name} {each.Key.Path}: {each.Answer}");
             Assert.True(
                 clock.Elapsed < Hanging.Limit,
                 $"{wrong.Count} keys are not what they must be after {clock.Elapsed.TotalSeconds:0} s"
-                    + $":\n{string.Join('\n', wrong.Take(Shown).Select(each => $"{each.Key.Node.Name} {each.Key.Path}: {each.Answer}"))}"
+                    + $":\n{string.Join('\n', examples)}"
             );
             left = [.. wrong.Select(each => each.Key)];
             await Task.Delay(50, cancellationToken); // between two questions to other processes

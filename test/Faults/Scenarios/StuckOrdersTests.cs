@@ -20,10 +20,13 @@ public sealed class StuckOrdersTests : IAsyncLifetime
 
     private const string Definition = """
         {"steps":[
-          {"name":"reserve","service":"inventory","action":"reserve","compensation":"release","input":{"lines":"$.input.lines"}},
-          {"name":"charge","service":"bank","action":"charge","compensation":"refund","retry":{"firstPause":"10ms","longestPause":"50ms","backwardAttempts":3},
+          {"name":"reserve","service":"inventory","action":"reserve","compensation":"release",
+           "input":{"lines":"$.input.lines"}},
+          {"name":"charge","service":"bank","action":"charge","compensation":"refund",
+           "retry":{"firstPause":"10ms","longestPause":"50ms","backwardAttempts":3},
            "input":{"account":"ada","amount":"$.steps.reserve.amount"}},
-          {"name":"ship","service":"shipping","action":"create","compensation":"cancel","kind":"pivot","input":{"order":"$.id","customer":"Ada","lines":"$.input.lines"}}
+          {"name":"ship","service":"shipping","action":"create","compensation":"cancel","kind":"pivot",
+           "input":{"order":"$.id","customer":"Ada","lines":"$.input.lines"}}
         ]}
         """;
 

@@ -28,12 +28,13 @@ public static class RingChecker
             while (visited.Add(at) && snapshot.Links.TryGetValue(at, out var next))
                 at = next;
             if (visited.Count != nodes || at != 0)
+            {
+                var links = snapshot.Links.OrderBy(link => link.Key).Select(link => $"{link.Key}→{link.Value}");
                 yield return new(
                     "ring",
-                    $"no ring of {nodes} nodes: "
-                        + $"{string.Join(", ", snapshot.Links.OrderBy(link => link.Key).Select(link => $"{link.Key}→{link.Value}"))} at {snapshot.At}: "
-                        + $"{snapshot.Note}"
+                    $"no ring of {nodes} nodes: {string.Join(", ", links)} at {snapshot.At}: {snapshot.Note}"
                 );
+            }
         }
     }
 }

@@ -44,7 +44,8 @@ public sealed class TransferWorkloadTests
             VerdictKind.Success,
             """
             {"committed":true,"commitTimestamp":"0000000000000001",
-             "results":[{"found":true,"value":"1000"},{"version":"0000000000000001","value":991},{"version":"0000000000000001","value":1009}]}
+             "results":[{"found":true,"value":"1000"},{"version":"0000000000000001","value":991},
+                        {"version":"0000000000000001","value":1009}]}
             """
         );
         Assert.Equal((991, 1009), (_known[source], _known[1 - source]));

@@ -145,7 +145,10 @@ public sealed class EmbeddedTests : IDisposable
         using var defined = await SendAsync(
             HttpMethod.Put,
             "/v1/saga-definitions/late/1",
-            """{"steps":[{"name":"one","service":"inventory","action":"reserve","compensation":"release","waitFor":"never"}]}"""
+            """
+            {"steps":[{"name":"one","service":"inventory","action":"reserve","compensation":"release",
+                       "waitFor":"never"}]}
+            """
         );
         using var started = await SendAsync(HttpMethod.Post, "/v1/sagas", """{"id":"s-1","definition":"late"}""");
         Assert.Equal((HttpStatusCode.Created, HttpStatusCode.Accepted), (defined.StatusCode, started.StatusCode));

@@ -16,10 +16,13 @@ namespace GrainDb.Simulation.CommandLine;
 internal static class Commands
 {
     private const string Usage = """
-        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
-               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions] [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
+        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions]
+                                  [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
+               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions]
+                                  [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                GrainDb.Simulation --transcripts FOLDER
-               GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace]) [--variant X] [--course X] [--policy X]
+               GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
+                                  [--variant X] [--course X] [--policy X]
 
           --seeds N     runs N seeds on all cores; stops at the first that breaks a promise
           --from S      the first of them (1)
@@ -27,9 +30,11 @@ internal static class Commands
           --seed S      runs one seed
           --trace       and says everything that happens
           --script X    only that course of events, see Script (None: only chance)
-          --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults, TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
+          --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
+                        TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
-          --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse, policies: see ConflictPolicy
+          --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse,
+                        policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
           --splits           in every run that follows no course ranges are split; --no-splits: in none
           --moves            in every run that follows no course nodes join and are drained; --no-moves: in none

@@ -137,9 +137,13 @@ internal sealed class EventualCluster
         string.Join(
             '\n',
             _nodes.Select(node =>
-                $"  {node.Name} {(node.IsUp ? "up" : "down")} hints {node.Hints?.Count} lost {node.Hints?.Lost.Count} view {node.View.Version} "
-                + $"{string.Join(' ', node.Replicas.Select(replica => $"{replica.Id.ToString("N")[^4..]} {replica.Standing} {replica.GetFigures().Root:x}"))}"
-            )
+            {
+                var standings = node.Replicas.Select(replica =>
+                    $"{replica.Id.ToString("N")[^4..]} {replica.Standing} {replica.GetFigures().Root:x}"
+                );
+                return $"  {node.Name} {(node.IsUp ? "up" : "down")} hints {node.Hints?.Count} "
+                    + $"lost {node.Hints?.Lost.Count} view {node.View.Version} {string.Join(' ', standings)}";
+            })
         )
         + $"\n  newest {Newest.Version}: {string.Join<ReplicaDescriptor>(' ', Newest.Members)} → "
         + $"{string.Join<ReplicaDescriptor>(' ', Newest.Incoming)}";

@@ -87,18 +87,26 @@ internal sealed class RangeWords(SimulatedCluster cluster, Transcript transcript
         };
 
     /// <summary>A record and what it does.</summary>
-    public string Of(in WalRecord record) =>
-        $"{record.Lsn} ({record.Type switch
+    public string Of(in WalRecord record)
     {
-        RangeRecordType.LeaderStart => $"epoch {record.Epoch} begins",
-        RangeRecordType.Write => Entries(RangeWriteCodec.Decode(record.Payload)),
-        RangeRecordType.Configuration => Of(RangeReplica.ConfigurationOf(record.Type, record.Payload.Span)!),
-        RangeRecordType.Prepare when PrepareCodec.Decode(record.Payload, record.Timestamp) is var prepared =>
-            $"prepare {Name(prepared.Id)}: {string.Join(", ", prepared.Writes.Select(write => Entry(write.Key, write.IsTombstone, write.Stored)))}",
-        RangeRecordType.Commit when CommitCodec.Decode(record.Payload) is var (head, writes) => $"commit {Name(head.Transaction)}: {Entries(writes)}",
-        RangeRecordType.Resolve => Resolutions(ResolveCodec.Decode(record.Payload)),
-        _ => throw new NotSupportedException($"no words for records of type {record.Type}"),
-    }})";
+        var content = record.Type switch
+        {
+            RangeRecordType.LeaderStart => $"epoch {record.Epoch} begins",
+            RangeRecordType.Write => Entries(RangeWriteCodec.Decode(record.Payload)),
+            RangeRecordType.Configuration => Of(RangeReplica.ConfigurationOf(record.Type, record.Payload.Span)!),
+            RangeRecordType.Prepare when PrepareCodec.Decode(record.Payload, record.Timestamp) is var prepared =>
+                $"prepare {Name(prepared.Id)}: "
+                    + string.Join(
+                        ", ",
+                        prepared.Writes.Select(write => Entry(write.Key, write.IsTombstone, write.Stored))
+                    ),
+            RangeRecordType.Commit when CommitCodec.Decode(record.Payload) is var (head, writes) =>
+                $"commit {Name(head.Transaction)}: {Entries(writes)}",
+            RangeRecordType.Resolve => Resolutions(ResolveCodec.Decode(record.Payload)),
+            _ => throw new NotSupportedException($"no words for records of type {record.Type}"),
+        };
+        return $"{record.Lsn} ({content})";
+    }
 
     private static string Of(Failure failure) =>
         failure.Outcome == Interfaces.Errors.Outcome.Unknown ? "outcome unknown" : $"refused: {failure.Code}";

@@ -42,8 +42,8 @@ internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Cour
             "successor.txt",
             $"""
             node1 leads and is cut off. Its lease ends before its followers stop honouring it; then node2 takes over.
-            Only node1 has the first write, so that is not committed. node1 drops the record, and refuses the write as soon as
-            another one is committed in its place.
+            Only node1 has the first write, so that is not committed. node1 drops the record, and refuses the write
+            as soon as another one is committed in its place.
             {Legend}
             """,
             ReplicationTranscripts.Successor

@@ -17,7 +17,8 @@ namespace GrainDb.Engine.Eventual;
 /// would silently supersede values. A client that may write a key can still invent a context that it never read.
 /// </para>
 /// <code>
-/// u8 format version, 2 · vector · u64 newest timestamp · u32 hash of the key · u32 CRC-32C of everything before      written in base64url
+/// u8 format version, 2 · vector · u64 newest timestamp · u32 hash of the key · u32 CRC-32C of everything before
+/// (all of it written in base64url)
 /// </code>
 /// </summary>
 /// <param name="Seen">The writes that the reader has seen.</param>

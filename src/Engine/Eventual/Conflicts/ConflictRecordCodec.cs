@@ -6,8 +6,10 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>
 /// The bytes of a conflict record.
 /// <code>
-/// u8 format version, 1 · varint length, key · u8 resolution · 16 bytes actor · varint counter (winner) · u64 at · varint losers
-/// each: 16 bytes actor · varint counter · u64 timestamp · u8 deleted · three times varint length, bytes: field, media type, value
+/// u8 format version, 1 · varint length, key · u8 resolution · 16 bytes actor · varint counter (winner)
+/// · u64 at · varint losers
+/// each: 16 bytes actor · varint counter · u64 timestamp · u8 deleted
+///       · three times varint length, bytes: field, media type, value
 /// </code>
 /// </summary>
 internal static class ConflictRecordCodec

@@ -108,11 +108,12 @@ public static class RegionRouting
         var away = counted
             .All.Where(replica => unreachableRegionOf(replica.Node) is not null)
             .ToDictionary(replica => replica.Id, replica => unreachableRegionOf(replica.Node));
-        return away.Count == 0 || Levels.IsMet(counted, level, id => !away.ContainsKey(id))
-            ? null
-            : Failure.NotApplied(
-                ErrorCode.RegionUnreachable,
-                $"this level needs replicas in {string.Join(" or ", away.Values.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal))}, where no node answers"
-            );
+        if (away.Count == 0 || Levels.IsMet(counted, level, id => !away.ContainsKey(id)))
+            return null;
+        var awayRegions = away.Values.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
+        return Failure.NotApplied(
+            ErrorCode.RegionUnreachable,
+            $"this level needs replicas in {string.Join(" or ", awayRegions)}, where no node answers"
+        );
     }
 }

@@ -26,7 +26,8 @@ public readonly record struct FieldWrite(Dot Dot, Timestamp Timestamp, ReadOnlyM
 /// <para>Source: Bieniusa et al., "An Optimized Conflict-free Replicated Set" (2012).</para>
 /// <code>
 /// u8 format version, 1 · vector seen · varint names
-/// each: varint length, name · varint writes, each: 16 bytes actor · varint counter · u64 timestamp · varint length, value      ascending by name, by dot
+/// each: varint length, name · varint writes, each: 16 bytes actor · varint counter · u64 timestamp
+///       · varint length, value      ascending by name, by dot
 /// </code>
 /// </summary>
 public sealed class DotMapState : IEquatable<DotMapState>

@@ -38,8 +38,10 @@ internal static class PostgresQueries
     /// For a cluster without silos this returns one row with the version, whose other columns are null.
     /// </summary>
     private const string Members = """
-        SELECT c.version AS Version, s.address AS Address, s.port AS Port, s.generation AS Generation, s.name AS SiloName, s.host AS HostName,
-            s.gateway_port AS ProxyPort, s.status AS Status, s.suspicions AS SuspectTimes, s.started AS StartTime, s.heartbeat AS IAmAliveTime
+        SELECT c.version AS Version, s.address AS Address, s.port AS Port, s.generation AS Generation,
+            s.name AS SiloName, s.host AS HostName,
+            s.gateway_port AS ProxyPort, s.status AS Status, s.suspicions AS SuspectTimes,
+            s.started AS StartTime, s.heartbeat AS IAmAliveTime
         FROM graindb_cluster c LEFT JOIN graindb_silo s ON
         """;
 
@@ -58,18 +60,23 @@ internal static class PostgresQueries
             ["InsertMembershipKey"] = $"""
                 WITH changed AS (
                     UPDATE graindb_cluster SET version = version + 1
-                    WHERE cluster = @DeploymentId AND version = @Version AND NOT EXISTS (SELECT FROM graindb_silo s WHERE {OneSilo})
+                    WHERE cluster = @DeploymentId AND version = @Version
+                        AND NOT EXISTS (SELECT FROM graindb_silo s WHERE {OneSilo})
                     RETURNING cluster),
                 made AS (
-                    INSERT INTO graindb_silo (cluster, address, port, generation, name, host, gateway_port, status, started, heartbeat)
-                    SELECT cluster, @Address, @Port, @Generation, @SiloName, @HostName, @ProxyPort, @Status, @StartTime, @IAmAliveTime FROM changed
+                    INSERT INTO graindb_silo
+                        (cluster, address, port, generation, name, host, gateway_port, status, started, heartbeat)
+                    SELECT cluster, @Address, @Port, @Generation, @SiloName, @HostName, @ProxyPort, @Status,
+                        @StartTime, @IAmAliveTime
+                    FROM changed
                     RETURNING 1)
                 SELECT EXISTS (SELECT FROM made)
                 """,
             ["UpdateMembershipKey"] = $"""
                 WITH changed AS (
                     UPDATE graindb_cluster SET version = version + 1
-                    WHERE cluster = @DeploymentId AND version = @Version AND EXISTS (SELECT FROM graindb_silo s WHERE {OneSilo})
+                    WHERE cluster = @DeploymentId AND version = @Version
+                        AND EXISTS (SELECT FROM graindb_silo s WHERE {OneSilo})
                     RETURNING cluster),
                 written AS (
                     UPDATE graindb_silo s SET status = @Status, suspicions = @SuspectTimes, heartbeat = @IAmAliveTime

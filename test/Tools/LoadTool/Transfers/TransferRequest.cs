@@ -31,8 +31,9 @@ internal sealed class TransferRequest
             $$"""{"checks":[{"keyspace":"{{keyspace}}","key":"{{Source}}","value":{{Balance}}}]"""
             + $$""","reads":[{"keyspace":"{{keyspace}}","key":"{{Source}}"}],"""
             + $$$"""
-                "writes":[{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Source}}}","by":-{{{Amount}}}}},{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Target}}}","by":{{{Amount}}}}}]}
-                """;
+                "writes":[{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Source}}}","by":-{{{Amount}}}}},
+                """
+            + $$$"""{"increment":{"keyspace":"{{{keyspace}}}","key":"{{{Target}}}","by":{{{Amount}}}}}]}""";
         _bytes = RequestText.WithBody("POST", "/v1/transact", "application/json", Encoding.ASCII.GetBytes(body));
         var text = Encoding.ASCII.GetString(_bytes);
         _sources = Find(text, Source);
