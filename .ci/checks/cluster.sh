@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# Tries a running cluster: three nodes in one process, on an empty directory. Needs `dotnet build` first.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=.ci/programs.sh
+. "$root/.ci/programs.sh"
+
+load_seconds=8 # a load fails if nothing gets through in its time, and a busy machine can stand still for five seconds
+graindb=$root/src/Silo/bin/Debug/net10.0/graindb
+loadtool=$root/test/Tools/LoadTool/bin/Debug/net10.0/loadtool
+tried=0
+
+try() { # what command...
+    echo "--- $1, after $SECONDS s"
+    "${@:2}" || fail "failed: $1"
+    tried=$((tried + 1))
+}
+
+transfers() { # ranges
+    "$loadtool" run --endpoints "$database" --workload transfer --ranges "$1" --duration "${load_seconds}s" --warmup 1s
+}
+
+survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged write read back
+    local history=$scratch/history.jsonl
+    start recorder "$loadtool" record --endpoints "$database" --history "$history" \
+        --duration "${hanging_seconds}s" --max-writes 100000
+    until [ -f "$history" ] && [ "$(grep -c '"type":"ack"' "$history")" -ge 2000 ]; do
+        kill -0 "${pids[recorder]}" 2>/dev/null || fail "the recorder ended before 2000 writes were acknowledged"
+        sleep 0.1
+    done
+    kill -KILL "${pids[database]}"
+    kill -TERM "${pids[recorder]}"
+    wait "${pids[database]}" "${pids[recorder]}" 2>/dev/null || true
+    restart_database "$graindb"
+    "$loadtool" verify --endpoints "$database" --history "$history" --every-version
+}
+
+try "a cluster starts" start_database "$graindb"
+try "the sample data set loads" "$root/deploy/load-sample.sh" "$database"
+try "the tour" "$root/docs/tour.sh" "$database"
+try "a bank loses no money" dotnet run "$root/docs/samples/bank/bank.cs" -- --url "$database" --seconds "$load_seconds"
+try "transfers within a range keep the sum" transfers 1
+try "transfers across ranges keep the sum" transfers 2
+try "64 clients race for one key" "$loadtool" race --endpoints "$database" --clients 64 --attempts 10000
+try "acknowledged writes survive kill -9" survives_kill
+try "SIGTERM drains and exits 0" stop database
+echo "$tried passed, 0 failed"
