@@ -6,8 +6,6 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>The same as <see cref="BrokenVariantTests"/> for the errors that only splits of ranges show.</summary>
 public sealed class BrokenSplitTests
 {
-    private const int MaxSeeds = 1000;
-
     /// <summary>
     /// Noticed by Engine.Tests. A leader raises the threshold of the garbage only a minute after it began, and no new
     /// range here waits that long for its first leader.
@@ -15,32 +13,28 @@ public sealed class BrokenSplitTests
     private static readonly string[] NotHere = [nameof(SplittingFaults.CollectMeanwhile)];
 
     [Theory]
-    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None))]
-    [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Script.GivenUp))]
-    public void An_error_is_noticed(string error, bool transactions, string script)
+    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Script.None), 34)]
+    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None), 20)]
+    [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Script.GivenUp), 1)]
+    public void An_error_is_noticed(string error, bool transactions, string script, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(SplittingFaults), error);
-        var summary = Seeds.Run(
-            1,
-            MaxSeeds,
+        SeedSearch.Notices(
+            error,
+            seed,
             new RunOptions
             {
                 Transactions = transactions,
                 Splits = true,
                 Script = Enum.Parse<Script>(script),
-            },
-            keepsGoing: false,
-            _ => { }
+            }
         );
-        Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
-        TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
     }
 
     [Fact]

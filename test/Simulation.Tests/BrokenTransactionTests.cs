@@ -7,8 +7,6 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>The same as <see cref="BrokenVariantTests"/> for the errors that only transactions show.</summary>
 public sealed class BrokenTransactionTests
 {
-    private const int MaxSeeds = 1000;
-
     /// <summary>
     /// Noticed by Engine.Tests. Two who wait for each other do so for three seconds, then both give up: nothing is
     /// wrong with what they did. Nobody here is late by more than the time for which the abort at the anchor is
@@ -23,45 +21,33 @@ public sealed class BrokenTransactionTests
     ];
 
     [Theory]
-    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Script.None))]
-    [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Script.ClocksApart))]
-    [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Script.ClocksApart))]
-    [InlineData(nameof(TransactionFaults.NoRaise), nameof(Script.ClocksApart))]
-    [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Script.LateDecision))]
-    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Script.ClocksApart))]
-    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Script.None))]
-    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Script.None))]
-    [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Script.None))]
-    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Script.LateDecision))]
-    [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Script.ClocksApart))]
-    [InlineData(nameof(CoordinatorFaults.SettleEarly), nameof(Script.None))]
-    [InlineData(nameof(CoordinatorFaults.AckBeforeDecision), nameof(Script.None))]
-    [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Script.None))]
-    [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Script.ClocksApart))]
-    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Script.LateDecision))]
-    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Script.None))]
-    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None))]
-    public void An_error_is_noticed(string error, string script)
+    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Script.None), 1)]
+    [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Script.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Script.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.NoRaise), nameof(Script.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Script.LateDecision), 13)]
+    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Script.ClocksApart), 2)]
+    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Script.None), 32)]
+    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Script.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Script.None), 1)]
+    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Script.LateDecision), 9)]
+    [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Script.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.SettleEarly), nameof(Script.None), 2)]
+    [InlineData(nameof(CoordinatorFaults.AckBeforeDecision), nameof(Script.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Script.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Script.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Script.LateDecision), 42)]
+    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Script.None), 82)]
+    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None), 17)]
+    public void An_error_is_noticed(string error, string script, int seed)
     {
-        Assert.SkipWhen(
-            !Effort.IsLong && error == nameof(TransactionFaults.ForgetIntentInClosed),
-            "needs many seeds, so only in the longer form"
-        );
         using var made = DeliberateErrors.Make(
             DeliberateErrors.NamesIn(typeof(TransactionFaults)).Contains(error)
                 ? typeof(TransactionFaults)
                 : typeof(CoordinatorFaults),
             error
         );
-        var summary = Seeds.Run(
-            1,
-            MaxSeeds,
-            new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) },
-            keepsGoing: false,
-            _ => { }
-        );
-        Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
-        TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
+        SeedSearch.Notices(error, seed, new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) });
     }
 
     [Fact]

@@ -8,36 +8,29 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class BrokenVariantTests
 {
-    /// <summary>The bound for which the simulator was built; most need a handful.</summary>
-    private const int MaxSeeds = 1000;
-
     [Theory]
-    [InlineData(nameof(ReplicationFaults.NoRecheck), nameof(Script.OldVoters))]
-    [InlineData(nameof(ReplicationFaults.SingleMajority), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.OldEpochCommit), nameof(Script.FigureEight))]
-    [InlineData(nameof(ReplicationFaults.NoRestartWait), nameof(Script.StaleLease))]
-    [InlineData(nameof(ReplicationFaults.AnyRelease), nameof(Script.LateRelease))]
-    [InlineData(nameof(ReplicationFaults.NoSelfPromise), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.AckLastLsn), nameof(Script.LooseEnd))]
-    [InlineData(nameof(ReplicationFaults.CommitUnverified), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.MajorityOffByOne), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.SkipEpochCheck), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Script.StaleLease))]
-    [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Script.StaleLease))]
-    [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Script.SourceMovesOn))]
-    [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers))]
-    [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None))]
-    [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None))]
-    public void An_error_is_noticed(string error, string script)
+    [InlineData(nameof(ReplicationFaults.NoRecheck), nameof(Script.OldVoters), 1)]
+    [InlineData(nameof(ReplicationFaults.SingleMajority), nameof(Script.None), 19)]
+    [InlineData(nameof(ReplicationFaults.OldEpochCommit), nameof(Script.FigureEight), 3)]
+    [InlineData(nameof(ReplicationFaults.NoRestartWait), nameof(Script.StaleLease), 1)]
+    [InlineData(nameof(ReplicationFaults.AnyRelease), nameof(Script.LateRelease), 7)]
+    [InlineData(nameof(ReplicationFaults.NoSelfPromise), nameof(Script.None), 135)]
+    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Script.None), 14)]
+    [InlineData(nameof(ReplicationFaults.AckLastLsn), nameof(Script.LooseEnd), 1)]
+    [InlineData(nameof(ReplicationFaults.CommitUnverified), nameof(Script.None), 7)]
+    [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Script.None), 2)]
+    [InlineData(nameof(ReplicationFaults.MajorityOffByOne), nameof(Script.None), 1)]
+    [InlineData(nameof(ReplicationFaults.SkipEpochCheck), nameof(Script.None), 65)]
+    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Script.StaleLease), 247)]
+    [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Script.None), 36)]
+    [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Script.StaleLease), 3)]
+    [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Script.None), 1)]
+    [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Script.SourceMovesOn), 1)]
+    [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers), 1)]
+    [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None), 9)]
+    [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None), 1)]
+    public void An_error_is_noticed(string error, string script, int seed)
     {
-        Assert.SkipWhen(
-            !Effort.IsLong && error == nameof(ReplicationFaults.NoSelfPromise),
-            "needs many seeds, so only in the longer form"
-        );
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
         var needsRegions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness);
         var options = new RunOptions
@@ -46,9 +39,7 @@ public sealed class BrokenVariantTests
             Script = Enum.Parse<Script>(script),
             Regions = needsRegions,
         };
-        var summary = Seeds.Run(1, MaxSeeds, options, keepsGoing: false, _ => { });
-        Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
-        TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
+        SeedSearch.Notices(error, seed, options);
     }
 
     [Fact]

@@ -8,26 +8,16 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class BrokenWriteIdTests
 {
-    private const int MaxSeeds = 1000;
-
     [Theory]
-    [InlineData(nameof(WriteIdFaults.RepeatBlindly))]
-    [InlineData(nameof(WriteIdFaults.LateFirstAttempt))]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal))]
-    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds))]
-    [InlineData(nameof(WriteIdFaults.TrustRefusal))]
-    public void An_error_is_noticed(string error)
+    [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
+    [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 188)]
+    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 41)]
+    [InlineData(nameof(WriteIdFaults.TrustRefusal), 1)]
+    public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(WriteIdFaults), error);
-        var summary = Seeds.Run(
-            1,
-            MaxSeeds,
-            new RunOptions { Transactions = false, Script = Script.None },
-            keepsGoing: false,
-            _ => { }
-        );
-        Assert.True(summary.Failed.Count > 0, $"{summary.Runs} seeds, and nobody noticed {error}");
-        TestContext.Current.SendDiagnosticMessage($"{error}: noticed after {summary.Runs} seeds");
+        SeedSearch.Notices(error, seed, new RunOptions { Transactions = false, Script = Script.None });
     }
 
     [Fact]

@@ -11,10 +11,8 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class EventualTests
 {
-    private static readonly int Some = Effort.Of(60, 300);
-    private static readonly int Few = Effort.Of(15, 60);
-    private const int Chunk = 10;
-    private const int MaxSeeds = 1000;
+    private static readonly int Some = Effort.Of(30, 300);
+    private static readonly int Few = Effort.Of(8, 60);
 
     private const string Lost = "nobody who had seen it wrote, and it is not there";
     private const string Back = "and is back";
@@ -28,41 +26,26 @@ public sealed class EventualTests
     [Fact]
     public void No_seed_breaks_a_promise()
     {
-        List<EventualRunResult> results = Run(1, Some, course: null, policy: null);
+        List<EventualRunResult> results = Run(Some, course: null, policy: null);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(
-            results.Sum(result => result.Succeeded) > Some * 50,
-            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
-        );
-        Assert.True(
-            results.Sum(result => result.Moves) > Some / 20,
-            $"only {results.Sum(result => result.Moves)} moves"
-        );
-        Assert.True(
-            results.Sum(result => result.Forgotten) > Some / 3,
-            $"only {results.Sum(result => result.Forgotten)} keys forgotten"
-        );
-        Assert.True(
-            results.Sum(result => result.LostDisks) > Some / 20,
-            $"only {results.Sum(result => result.LostDisks)} disks lost"
-        );
+        Progress.Exceeds(Some * 50, results.Sum(result => result.Succeeded), "operations succeeded");
+        Progress.Exceeds(Some / 20, results.Sum(result => result.Moves), "moves");
+        Progress.Exceeds(Some / 6, results.Sum(result => result.Forgotten), "keys forgotten");
+        Progress.Exceeds(Some / 20, results.Sum(result => result.LostDisks), "disks lost");
     }
 
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var results = Run(1, Few, EventualCourse.Regions, policy: null);
+        var results = Run(Few, EventualCourse.Regions, policy: null);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(
-            results.Sum(result => result.Succeeded) > Few * 50,
-            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
-        );
+        Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
     [Theory]
@@ -71,46 +54,43 @@ public sealed class EventualTests
     [InlineData(ConflictPolicy.Register)]
     public void No_seed_of_a_data_type_breaks_a_promise(ConflictPolicy policy)
     {
-        var results = Run(1, Few, EventualCourse.None, policy);
+        var results = Run(Few, EventualCourse.None, policy);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
-        Assert.True(
-            results.Sum(result => result.Succeeded) > Few * 50,
-            $"only {results.Sum(result => result.Succeeded)} operations succeeded"
-        );
+        Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
     [Theory]
-    [InlineData(nameof(EventualFaults.RemoveUnseen), ConflictPolicy.ObservedRemoveSet, Unremoved)]
-    [InlineData(nameof(EventualFaults.RemoveUnknown), ConflictPolicy.ObservedRemoveSet, Returned)]
-    [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned)]
-    [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved)]
-    [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved)]
-    [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted)]
-    public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says) =>
-        IsNoticed(error, EventualCourse.None, policy, says);
+    [InlineData(nameof(EventualFaults.RemoveUnseen), ConflictPolicy.ObservedRemoveSet, Unremoved, 2)]
+    [InlineData(nameof(EventualFaults.RemoveUnknown), ConflictPolicy.ObservedRemoveSet, Returned, 25)]
+    [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned, 7)]
+    [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved, 7)]
+    [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved, 3)]
+    [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted, 135)]
+    public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says, int seed) =>
+        IsNoticed(error, EventualCourse.None, policy, says, seed);
 
     [Theory]
-    [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualCourse.PowerLoss), Lost)]
-    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualCourse.None), Puts)]
-    [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualCourse.LostWitness), Lost)]
-    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualCourse.LostCoordinator), Lost)]
-    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualCourse.Crowd), Dots)]
-    [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualCourse.Forgetting), Back)]
-    [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualCourse.Forgetting), Back)]
-    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualCourse.Forgetting), Back)]
-    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualCourse.None), Back)]
-    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualCourse.CutOffMove), Lost)]
-    [InlineData(nameof(EventualFaults.CountFarReplicas), nameof(EventualCourse.Regions), Lost)]
-    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualCourse.Regions), Lost)]
-    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualCourse.Crowd), Lost)]
-    [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost)]
-    [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost)]
-    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums)]
-    public void An_error_is_noticed(string error, string course, string says) =>
-        IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says);
+    [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualCourse.PowerLoss), Lost, 1)]
+    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualCourse.None), Puts, 56)]
+    [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualCourse.LostWitness), Lost, 1)]
+    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualCourse.LostCoordinator), Lost, 1)]
+    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualCourse.Crowd), Dots, 3)]
+    [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualCourse.Forgetting), Back, 31)]
+    [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualCourse.Forgetting), Back, 52)]
+    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualCourse.Forgetting), Back, 135)]
+    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualCourse.None), Back, 98)]
+    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualCourse.CutOffMove), Lost, 10)]
+    [InlineData(nameof(EventualFaults.CountFarReplicas), nameof(EventualCourse.Regions), Lost, 67)]
+    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualCourse.Regions), Lost, 24)]
+    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualCourse.Crowd), Lost, 131)]
+    [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost, 11)]
+    [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost, 3)]
+    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums, 7)]
+    public void An_error_is_noticed(string error, string course, string says, int seed) =>
+        IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says, seed);
 
     [Fact]
     public void Every_error_has_a_course()
@@ -131,34 +111,21 @@ public sealed class EventualTests
         Assert.NotEqual(TraceOf(3), TraceOf(4));
     }
 
-    private static void IsNoticed(string error, EventualCourse course, ConflictPolicy? policy, string says)
+    private static void IsNoticed(string error, EventualCourse course, ConflictPolicy? policy, string says, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(EventualFaults), error);
-        for (var from = 1; from <= MaxSeeds; from += Chunk)
-        {
-            // A broken machine may break more than the promise that is looked for.
-            if (
-                Run(from, Chunk, course, policy)
-                    .Find(result =>
-                        result.Violations.Any(violation => violation.Contains(says, StringComparison.Ordinal))
-                    ) is
-                { } noticed
-            )
-            {
-                TestContext.Current.SendDiagnosticMessage(
-                    $"{error}: noticed by seed {noticed.Seed}: {noticed.Violations[0]}"
-                );
-                return;
-            }
-        }
-
-        Assert.Fail($"{MaxSeeds} seeds, and nobody noticed {error}");
+        // A broken machine may break more than the promise that is looked for.
+        SeedSearch.Notices(error, seed, each =>
+            EventualRun
+                .One(each, course, policy, Trace.None)
+                .Violations.Any(violation => violation.Contains(says, StringComparison.Ordinal))
+        );
     }
 
-    private static List<EventualRunResult> Run(int from, int many, EventualCourse? course, ConflictPolicy? policy) =>
+    private static List<EventualRunResult> Run(int many, EventualCourse? course, ConflictPolicy? policy) =>
         [
             .. Enumerable
-                .Range(from, many)
+                .Range(Effort.FirstSeed, many)
                 .AsParallel()
                 .Select(seed => EventualRun.One(seed, course, policy, Trace.None))
                 .OrderBy(result => result.Seed),

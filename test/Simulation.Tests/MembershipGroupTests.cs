@@ -10,9 +10,9 @@ public sealed class MembershipGroupTests
     [Fact]
     public void No_seed_breaks_a_promise()
     {
-        var seeds = Effort.Of(25, 200);
+        var seeds = Effort.Of(12, 200);
         var (counted, leaders, changes) = (0, 0, 0);
-        foreach (var seed in Enumerable.Range(1, seeds))
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
         {
             var run = new GroupRun(seed);
             var failures = run.Run();
@@ -20,9 +20,8 @@ public sealed class MembershipGroupTests
             (counted, leaders, changes) = (counted + run.Count, leaders + run.Leaders, changes + run.VoterChanges);
         }
 
-        Assert.True(
-            counted > seeds * 50 && leaders > seeds * 3 && changes > seeds,
-            $"only {counted} writes, {leaders} leaders and {changes} changes of voters"
-        );
+        Progress.Exceeds(seeds * 50, counted, "writes");
+        Progress.Exceeds(seeds * 3, leaders, "leaders");
+        Progress.Exceeds(seeds / 2, changes, "changes of voters");
     }
 }

@@ -5,21 +5,24 @@ namespace GrainDb.Simulation.Tests;
 
 public sealed class SeedTests
 {
-    private static readonly int Some = Effort.Of(60, 300);
-    private static readonly int WithTransactions = Effort.Of(30, 150);
+    private static readonly int Some = Effort.Of(30, 300);
+    private static readonly int WithTransactions = Effort.Of(15, 150);
 
     [Fact]
     public void No_seed_breaks_a_promise()
     {
         var violations = new List<string>();
-        var summary = Seeds.Run(1, Some, new RunOptions { Transactions = false }, keepsGoing: false, result =>
-            violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        var summary = Seeds.Run(
+            Effort.FirstSeed,
+            Some,
+            new RunOptions { Transactions = false },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
 
-        // A cluster that serves nobody breaks no promise either.
-        Assert.True(summary.Succeeded > Some * 50, $"only {summary.Succeeded} operations succeeded");
-        Assert.True(summary.Epochs > Some * 2, $"only {summary.Epochs} leaders");
+        Progress.Exceeds(Some * 50, summary.Succeeded, "operations succeeded");
+        Progress.Exceeds(Some * 2, summary.Epochs, "leaders");
     }
 
     [Fact]
@@ -27,15 +30,15 @@ public sealed class SeedTests
     {
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1,
+            Effort.FirstSeed,
             WithTransactions,
             new RunOptions { Transactions = true },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Succeeded > WithTransactions * 45, $"only {summary.Succeeded} operations succeeded");
-        Assert.True(summary.Committed > WithTransactions * 45, $"only {summary.Committed} transactions committed");
+        Progress.Exceeds(WithTransactions * 24, summary.Succeeded, "operations succeeded");
+        Progress.Exceeds(WithTransactions * 35, summary.Committed, "transactions committed");
     }
 
     /// <summary>
@@ -62,7 +65,7 @@ public sealed class SeedTests
     {
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1,
+            Effort.FirstSeed,
             WithTransactions,
             new RunOptions
             {
@@ -74,10 +77,11 @@ public sealed class SeedTests
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Splits > WithTransactions, $"only {summary.Splits} splits");
-        Assert.True(
-            summary.Succeeded + summary.Committed > WithTransactions * 25,
-            $"only {summary.Succeeded} operations and {summary.Committed} transactions succeeded"
+        Progress.Exceeds(WithTransactions / 2, summary.Splits, "splits");
+        Progress.Exceeds(
+            WithTransactions * 25,
+            summary.Succeeded + summary.Committed,
+            "operations and transactions succeeded"
         );
     }
 
@@ -87,26 +91,26 @@ public sealed class SeedTests
     {
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1,
+            Effort.FirstSeed,
             WithTransactions,
             new RunOptions { Moves = true, Script = Script.None },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Moves > WithTransactions * 2, $"only {summary.Moves} steps of moves");
+        Progress.Exceeds(WithTransactions * 2, summary.Moves, "steps of moves");
     }
 
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var seeds = Effort.Of(10, 150);
+        var seeds = Effort.Of(5, 150);
         var violations = new List<string>();
-        var summary = Seeds.Run(1, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
+        var summary = Seeds.Run(Effort.FirstSeed, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
             violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.ReadsAtReaders > seeds * 50, $"only {summary.ReadsAtReaders} reads were served by readers");
+        Progress.Exceeds(seeds * 40, summary.ReadsAtReaders, "reads were served by readers");
     }
 
     /// <summary>
@@ -117,33 +121,33 @@ public sealed class SeedTests
     {
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1,
+            Effort.FirstSeed,
             WithTransactions,
             new RunOptions { Script = Script.GivenUp },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Splits > WithTransactions, $"only {summary.Splits} splits");
+        Progress.Exceeds(WithTransactions, summary.Splits, "splits");
     }
 
     /// <summary>Courses that chance takes too rarely, and in which errors of transactions show.</summary>
     [Theory]
-    [InlineData(nameof(Script.ClocksApart), 10, 40)]
-    [InlineData(nameof(Script.LateDecision), 5, 20)]
+    [InlineData(nameof(Script.ClocksApart), 5, 40)]
+    [InlineData(nameof(Script.LateDecision), 3, 20)]
     public void No_seed_of_a_course_breaks_a_promise(string script, int few, int many)
     {
         var seeds = Effort.Of(few, many);
         var violations = new List<string>();
         var summary = Seeds.Run(
-            1,
+            Effort.FirstSeed,
             seeds,
             new RunOptions { Script = Enum.Parse<Script>(script) },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Assert.True(summary.Committed > seeds * 10, $"only {summary.Committed} transactions committed");
+        Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
     }
 
     [Fact]

@@ -1,12 +1,17 @@
+using System.Globalization;
+
 namespace GrainDb.Support;
 
 /// <summary>
-/// How much a test tries that may try any number of cases. By default so many that an error which many cases show is
-/// found; with <c>GRAINDB_TESTS=long</c>, as <c>.ci/run</c> does, so many that a rare one is.
+/// How much the tests try. The short form, <c>dotnet test</c>, finds an error that many cases show. The long form,
+/// <c>GRAINDB_TESTS=long</c>, tries so many that it finds a rare one. <c>.ci/long</c> runs it, so a class that uses
+/// this needs a suite in <c>.ci/suites</c>.
 /// </summary>
 public static class Effort
 {
     public const string Variable = "GRAINDB_TESTS";
+
+    private const string SeedVariable = "GRAINDB_FIRST_SEED";
 
     public static bool IsLong { get; } =
         Environment.GetEnvironmentVariable(Variable) switch
@@ -15,6 +20,21 @@ public static class Effort
             "long" => true,
             var other => throw new InvalidOperationException($"{Variable}={other}: long, or nothing"),
         };
+
+    /// <summary>Where a test of many seeds begins: at 1, unless <c>GRAINDB_FIRST_SEED</c> names another.</summary>
+    public static int FirstSeed { get; } =
+        Environment.GetEnvironmentVariable(SeedVariable) switch
+        {
+            null or "" => 1,
+            var text when int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed) => seed,
+            var other => throw new InvalidOperationException($"{SeedVariable}={other}: a number, or nothing"),
+        };
+
+    /// <summary>Why a test of the long form is skipped; null in the long form.</summary>
+    internal static string? SkipReason => IsLong ? null : $"runs in .ci/long, or with {Variable}=long";
+
+    /// <summary>By this trait <c>.ci/long</c> picks the tests that the short form skips.</summary>
+    internal static IReadOnlyCollection<KeyValuePair<string, string>> LongTraits { get; } = [new("Form", "long")];
 
     public static int Of(int few, int many) => IsLong ? many : few;
 }

@@ -1,0 +1,17 @@
+using System.Runtime.CompilerServices;
+using Xunit.v3;
+
+namespace GrainDb.Support;
+
+/// <summary>The same as <see cref="LongFactAttribute"/> for a theory.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class LongTheoryAttribute : Xunit.TheoryAttribute, ITraitAttribute
+{
+    public LongTheoryAttribute(
+        [CallerFilePath] string? sourceFilePath = null,
+        [CallerLineNumber] int sourceLineNumber = -1
+    )
+        : base(sourceFilePath, sourceLineNumber) => Skip = Effort.SkipReason;
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.LongTraits;
+}
