@@ -40,7 +40,7 @@ public sealed class GrainDbClusterTests
         Assert.Equal("after", await GetAsync(killed));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_others_cannot_replace_is_not_drained()
     {
         await using var cluster = await GrainDbCluster.StartAsync();
@@ -55,7 +55,7 @@ public sealed class GrainDbClusterTests
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_that_are_killed_at_once_come_back_together_with_everything()
     {
         await using var cluster = await GrainDbCluster.StartAsync();
@@ -68,7 +68,7 @@ public sealed class GrainDbClusterTests
             Assert.Equal("value", await GetAsync(node));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_is_cut_off_cannot_serve_and_the_others_do()
     {
         await using var cluster = await GrainDbCluster.StartAsync();
@@ -108,7 +108,7 @@ public sealed class GrainDbClusterTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_whose_clock_is_wrong_leaves_service_until_it_is_right()
     {
         const string WrongClock = "the wall clock of node3 is ";
@@ -130,7 +130,7 @@ public sealed class GrainDbClusterTests
         await UntilReadinessAsync(node, reason => reason.Length == 0);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Data_in_a_directory_of_the_test_stays_for_the_next_cluster_of_the_same_size()
     {
         using var directory = new TemporaryDirectory();

@@ -1,17 +1,14 @@
 using System.Diagnostics;
 using Shop.Tests;
-using Xunit;
 
 namespace GrainDb.Testing.Tests;
 
-/// <summary>
-/// Runs only with <c>-explicit only</c>. It prints its times and asserts none, because a busy machine is slow.
-/// </summary>
+/// <summary>It prints its times and asserts none, because a busy machine is slow.</summary>
 public sealed class HundredKillsTests
 {
     private const int Runs = 100;
 
-    [Fact(Explicit = true)]
+    [LongFact]
     public async Task The_example_that_kills_a_node_passes_a_hundred_times_in_a_row()
     {
         var seconds = new List<double>();

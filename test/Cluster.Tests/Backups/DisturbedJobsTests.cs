@@ -44,7 +44,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         _backups.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Collection_waits_for_a_backup_and_a_key_whose_tombstone_it_took_later_stays_deleted()
     {
         var range = Cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(Shop.Value);
@@ -105,7 +105,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await Cluster.UntilAsync(() => Task.FromResult(Meta.FindKeyspace("copy") is null));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_cancelled_restore_of_everything_leaves_a_cluster_that_works_and_takes_the_next()
     {
         var stamp = new IdempotencyStamp("once", 1, default);
@@ -139,7 +139,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         Assert.True(await HasAsync("shop", "z"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_chain_restores_only_the_history_of_the_retention()
     {
         await Cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "log" }, Cancellation);
@@ -170,7 +170,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         async Task<Timestamp> PutAsync(string key) => (await Cluster.PutAsync(0, "log", key, "v")).Version;
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_restore_of_everything_neither_omits_a_deleted_keyspace_nor_replaces_history()
     {
         await _nodes.BackUpAsync(new("full"));
@@ -192,7 +192,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         Assert.True((await Cluster.GetAsync(0, "default", "k", at)).Found);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Restored_history_continues_only_its_own_scans_and_can_be_restored_again()
     {
         await Cluster.PutAsync(0, "default", "b", "v");

@@ -82,7 +82,7 @@ public sealed class RestoredMomentsTests : IDisposable
         Assert.Equal(8, await again.SumAsync(0, "home", EventualLevel.Quorum));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_new_larger_cluster_gets_everything_of_a_moment_and_its_sagas_rest()
     {
         var version = await BackUpWithSagasAsync();

@@ -40,7 +40,7 @@ public sealed class WriteFenceTests : IAsyncLifetime
         _backups.Dispose();
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData("default")]
     [InlineData("cache")]
     public async Task A_put_that_is_acknowledged_after_the_first_check_fails_the_restore(string keyspace)

@@ -78,7 +78,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_leader_moves_though_somebody_elsewhere_waits_for_its_changes()
     {
         var range = await WatchedRange.CreateAsync(_cluster, "quiet");
@@ -94,7 +94,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal([version], (await next).Changes.Select(change => change.Version));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Nobody_waits_at_a_leader_for_a_reader_elsewhere_that_has_left()
     {
         var range = await WatchedRange.CreateAsync(_cluster, "left");
@@ -127,7 +127,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal(ErrorCode.InvalidRequest, (await RefusedAsync("old", after.Add(TimeSpan.FromMinutes(1)))).Code);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_keyspace_of_the_same_name_does_not_go_on_with_the_feed_of_the_one_before()
     {
         await CreateAsync("again", KeyspacePartitioning.Range, partitions: 1);
@@ -144,7 +144,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal(ErrorCode.CursorCompacted, opening.Failure!.Code);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_prefix_of_a_hash_partitioned_keyspace_is_followed_over_all_its_ranges()
     {
         await CreateAsync("spread", KeyspacePartitioning.Hash, partitions: 4);
@@ -167,7 +167,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         Assert.Equal(written.OrderBy(change => change.Item2), read);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_writes_of_a_transaction_over_several_ranges_come_together_and_those_of_an_aborted_one_never()
     {
         var client = await TransactionClient.CreateAsync(_cluster, "together");

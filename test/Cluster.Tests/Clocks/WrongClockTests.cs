@@ -57,7 +57,7 @@ public sealed class WrongClockTests : IAsyncLifetime
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task After_clocks_were_hours_ahead_a_restart_with_right_ones_serves_and_keeps_what_was_promised()
     {
         await WriteWhileAllAreAheadAsync(TimeSpan.FromHours(8));
@@ -76,7 +76,7 @@ public sealed class WrongClockTests : IAsyncLifetime
         Assert.Null((await CommitAsync(1)).Failure);
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(90)]
     [InlineData(-90)]
     public async Task A_node_whose_clock_is_off_leaves_service_and_comes_back_when_it_is_right(int seconds)
@@ -110,7 +110,7 @@ public sealed class WrongClockTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_starts_with_a_wrong_clock_is_ready_when_it_is_right()
     {
         await _cluster.StopAsync(1);

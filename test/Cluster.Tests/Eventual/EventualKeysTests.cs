@@ -25,7 +25,7 @@ public sealed class EventualKeysTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task What_one_node_wrote_another_reads_also_after_all_were_restarted()
     {
         var client = new EventualClient(_cluster, "cache");
@@ -46,7 +46,7 @@ public sealed class EventualKeysTests : IAsyncLifetime
             Assert.Equal([$"v{i}"], await client.ValuesAsync((i + 2) % 3, $"k{i}"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_keyspace_keeps_its_policy_and_is_only_itself()
     {
         var wanted = new KeyspaceDescriptor

@@ -33,7 +33,7 @@ public sealed class FallbackTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Every_node_takes_requests_for_every_key_and_hints_count_where_the_keyspace_says_so()
     {
         var sloppy = new KeyspaceDescriptor

@@ -39,7 +39,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task With_one_node_down_quorums_go_on_and_all_keys_converge_by_themselves_after_its_return()
     {
         var keys = 10_000;
@@ -99,7 +99,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Null((await client.PutAsync(0, "k", "after")).Failure);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_is_lost_with_its_disk_and_rebuilt_while_no_quorum_fails()
     {
         var client = await _cluster.CreateEventualAsync("busy", ConflictPolicy.Siblings);
@@ -141,7 +141,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal(written, agreed.Sum(range => range.Keys));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Comparing_moves_only_what_differs()
     {
         const int Keys = 5_000;
@@ -174,7 +174,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.InRange(moved, 1, full * 2 / 20); // two replicas lacked it
     }
 
-    [Fact]
+    [LongFact]
     public async Task Counters_are_exact_through_kills_when_requests_are_repeated_under_their_keys()
     {
         const int Requests = 600;

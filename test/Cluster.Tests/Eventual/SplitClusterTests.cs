@@ -94,7 +94,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_lost_its_disk_is_rebuilt_without_false_siblings_and_without_what_was_deleted()
     {
         var client = await _cluster.CreateEventualAsync("wiped", ConflictPolicy.Siblings);

@@ -24,7 +24,7 @@ public sealed class UpkeepTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [LongFact]
     public async Task The_keyspace_cache_is_created_once_also_in_an_older_database_and_stays_away_once_deleted()
     {
         await using var cluster = await StartAsync(new StorageOptions());
@@ -64,7 +64,7 @@ public sealed class UpkeepTests : IDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task An_idle_replica_leaves_memory_and_has_everything_when_it_comes_back()
     {
         await using var cluster = await StartAsync(
@@ -92,7 +92,7 @@ public sealed class UpkeepTests : IDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_damaged_replica_is_replaced_by_one_of_a_new_incarnation()
     {
         await using var cluster = await StartAsync(new StorageOptions());

@@ -65,7 +65,7 @@ public sealed class NetworkTests : IAsyncLifetime
         await AnswersAsync(1, "Silo_0");
     }
 
-    [Fact]
+    [LongFact]
     public async Task Cut_one_way_the_request_arrives_and_its_answer_does_not()
     {
         await AnswersAsync(0, "Silo_1");
@@ -79,7 +79,7 @@ public sealed class NetworkTests : IAsyncLifetime
         Assert.False(asked.IsCompletedSuccessfully);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_reset_is_noticed()
     {
         await AnswersAsync(0, "Silo_1");
@@ -97,7 +97,7 @@ public sealed class NetworkTests : IAsyncLifetime
         await AnswersAsync(0, "Silo_1");
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_silo_that_is_cut_off_is_declared_dead()
     {
         var membership = _cluster.Service<IClusterMembershipService>(0);
@@ -112,7 +112,7 @@ public sealed class NetworkTests : IAsyncLifetime
         await Assert.ThrowsAsync<PlacementUnavailableException>(() => Node(0, "Silo_2").ReportAsync());
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_membership_table_is_out_of_reach_for_one_silo()
     {
         _network.CutFromTable("Silo_1");

@@ -32,7 +32,7 @@ public sealed class SlowCheckpointTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task AnOperatorsCheckpointIsWrittenBehindIt()
     {
         await WriteUntilOneIsBeingWrittenAsync("default", key => _cluster.PutAsync(0, "default", key, Value));
@@ -54,7 +54,7 @@ public sealed class SlowCheckpointTests : IAsyncLifetime
         Assert.NotEmpty(Files("*.ckpt"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task AKeyspaceIsDeletedUnderIt()
     {
         var client = await _cluster.CreateEventualAsync("counts", ConflictPolicy.LastWriterWins, partitions: 1);

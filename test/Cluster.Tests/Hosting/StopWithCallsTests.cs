@@ -43,7 +43,7 @@ public sealed class StopWithCallsTests
         await AssertStopsAsync(cluster);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_recovery_of_a_transaction_is_not_waited_for()
     {
         var ranges = DispatchProxy.Create<ITransactionRanges, EndlessRanges>();

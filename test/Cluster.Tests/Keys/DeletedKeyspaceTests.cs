@@ -102,7 +102,7 @@ public sealed class DeletedKeyspaceTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_new_keyspace_is_paged_through_from_every_node_at_once()
     {
         await _cluster.Keyspaces(0).DeleteAsync(Name, Cancellation);
@@ -118,7 +118,7 @@ public sealed class DeletedKeyspaceTests : IAsyncLifetime
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_feed_of_a_keyspace_that_was_deleted_is_gone_and_not_unknown()
     {
         var feed = _cluster.Service<IChangeFeed>(1);

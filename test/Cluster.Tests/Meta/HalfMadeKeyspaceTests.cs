@@ -37,7 +37,7 @@ public sealed class HalfMadeKeyspaceTests
         );
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData("half")]
     [InlineData("default")]
     public async Task A_node_that_starts_is_ready_before_it_finishes_one(string name)

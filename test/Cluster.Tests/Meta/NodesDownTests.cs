@@ -29,7 +29,7 @@ public sealed class NodesDownTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_is_gone_gets_no_replicas_and_one_that_comes_back_gets_those_that_it_missed()
     {
         await _cluster.StopAsync(3);

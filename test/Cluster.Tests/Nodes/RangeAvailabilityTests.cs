@@ -6,7 +6,7 @@ namespace GrainDb.Cluster.Tests.Nodes;
 
 public sealed class RangeAvailabilityTests
 {
-    [Fact]
+    [LongFact]
     public async Task Ranges_without_leader_and_quorum_are_counted_until_the_nodes_are_back()
     {
         using var directory = new TestDirectory();

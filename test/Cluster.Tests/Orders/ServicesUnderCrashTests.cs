@@ -22,7 +22,7 @@ public sealed class ServicesUnderCrashTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
-    [Fact]
+    [LongFact]
     public async Task Stock_and_money_are_conserved_while_a_node_is_killed_and_comes_back()
     {
         await _cluster.SetStockAsync("a", OrdersPerPhase, "1.00");

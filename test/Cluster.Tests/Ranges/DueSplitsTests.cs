@@ -50,7 +50,7 @@ public sealed class DueSplitsTests
     }
 
     /// <summary>The range with the hot key is as busy as the other one, and for longer.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_busy_range_is_split_and_one_with_a_hot_key_names_it()
     {
         using var directory = new TestDirectory();

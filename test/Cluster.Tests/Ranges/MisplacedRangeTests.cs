@@ -9,7 +9,7 @@ namespace GrainDb.Cluster.Tests.Ranges;
 /// <summary>After a move, callers still remember the grain of a range on a node that has no replica any more.</summary>
 public sealed class MisplacedRangeTests
 {
-    [Fact]
+    [LongFact]
     public async Task The_grain_follows_its_range_for_a_caller_that_has_no_replica_either()
     {
         var cancellationToken = TestContext.Current.CancellationToken;

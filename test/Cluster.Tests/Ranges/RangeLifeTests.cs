@@ -35,7 +35,7 @@ public sealed class RangeLifeTests
         Assert.Equal("v", Encoding.UTF8.GetString(read.Value.Span));
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_ranges_of_sagas_stay_in_memory()
     {
         using var directory = new TestDirectory();
@@ -56,7 +56,7 @@ public sealed class RangeLifeTests
         Assert.Equal(leaders, Leaders());
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_log_damaged_in_its_middle_breaks_its_range_alone()
     {
         using var directory = new TestDirectory();
@@ -119,7 +119,7 @@ public sealed class RangeLifeTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_deleted_keyspace_takes_its_files_with_it_and_its_name_can_be_used_again()
     {
         using var directory = new TestDirectory();
@@ -162,7 +162,7 @@ public sealed class RangeLifeTests
     /// <summary>
     /// A node whose view is old must not acknowledge writes into ranges that are about to be deleted.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task What_is_acknowledged_after_a_keyspace_was_made_anew_stays_whoever_took_it()
     {
         using var directory = new TestDirectory();
@@ -194,7 +194,7 @@ public sealed class RangeLifeTests
         }
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Scans_cross_ranges_in_order_at_one_snapshot(bool reverse)

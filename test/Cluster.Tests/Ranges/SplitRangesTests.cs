@@ -80,7 +80,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Parts_are_split_again_and_everything_is_there_after_a_restart_of_all_nodes()
     {
         foreach (var key in (int[])[20, 10, 30, 25])
@@ -100,7 +100,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
             );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Both_parts_leave_a_node_that_is_drained()
     {
         await SplitAsync(KeyOf(20));
@@ -116,7 +116,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
         Assert.DoesNotContain(await RangesAsync(), range => range.Descriptor.On(leaving) is not null);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_keyspace_takes_its_new_ranges_with_it()
     {
         var split = await SplitAsync(KeyOf(20));
@@ -130,7 +130,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task What_cannot_be_split_is_refused_with_the_reason()
     {
         var wide = new KeyspaceDescriptor
@@ -151,7 +151,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
         Assert.Null((await _cluster.PutAsync(0, "shop", KeyOf(0), "still led")).Failure);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_does_not_answer_leaves_the_range_certainly_as_it_was()
     {
         var range = await WatchedRange.FindAsync(_cluster, "shop");
@@ -182,7 +182,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_split_waits_for_an_election_of_the_meta_range()
     {
         var range = await WatchedRange.FindAsync(_cluster, "shop");

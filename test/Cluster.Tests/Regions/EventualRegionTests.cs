@@ -23,7 +23,7 @@ public sealed class EventualRegionTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task Two_regions_write_the_same_keys_during_a_cut_and_nothing_is_lost()
     {
         await using var cluster = await GrainDbCluster.StartAsync(

@@ -24,7 +24,7 @@ public sealed class HomeTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task Ranges_are_created_at_home_and_follow_new_rules_and_a_planned_failover_under_writes()
     {
         await using var cluster = await GrainDbCluster.StartAsync(

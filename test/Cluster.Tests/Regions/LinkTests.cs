@@ -90,7 +90,7 @@ public sealed class LinkTests
         Assert.Equal("1", await us3.Http.ReadTextAsync("/v1/kv/late/k"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_call_that_reaches_the_wrong_region_tells_its_caller_that_the_range_has_a_live_node()
     {
         await using var cluster = await GrainDbCluster.StartAsync(
@@ -125,7 +125,7 @@ public sealed class LinkTests
         Assert.True(refusal.IsElsewhere, refusal.Message);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Links_that_stop_while_their_silo_is_active_close_the_connections_of_other_regions()
     {
         await using var cluster = await GrainDbCluster.StartAsync(

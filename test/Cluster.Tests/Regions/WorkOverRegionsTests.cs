@@ -73,7 +73,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         _backups.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Any_region_takes_them_and_a_region_that_is_cut_off_goes_on_with_its_own()
     {
         await TransactionsCrossRegionsAsync();

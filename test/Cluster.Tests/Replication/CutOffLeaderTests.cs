@@ -104,7 +104,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         await range.AssertSameStateAsync(written.Version, atLeast: 2);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Another_node_leads_long_before_one_that_nobody_hears_is_declared_dead()
     {
         await StartWithoutDeathsAsync(ReplicationOptions.Default);
@@ -168,7 +168,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     /// <summary>
     /// Three nodes are made to stand at once, again and again. Each version has at most one successor, whoever leads.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task Of_leaders_by_force_one_at_most_gets_a_write_committed()
     {
         await StartAsync(buriesFast: false);

@@ -45,7 +45,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_damaged_log_is_filled_again_and_does_not_vote_before_a_quorum_without_it_has_spoken()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");
@@ -83,7 +83,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
     }
 
     /// <summary>Their logs are whole; whoever threw them away would leave one copy, and no quorum for ever.</summary>
-    [Fact]
+    [LongFact]
     public async Task Two_followers_whose_disks_fail_at_once_go_on_with_what_they_have()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");
@@ -115,7 +115,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
     /// A leader that was paused in the middle of replacing a lost replica goes on with a plan that its successor has
     /// long changed.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task A_replica_that_follows_a_newer_leader_is_not_removed_by_an_older_one_also_while_it_is_broken()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");
@@ -141,7 +141,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         Assert.NotEqual(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_replica_that_turns_to_a_newer_leader_while_its_removal_waits_is_not_removed()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");

@@ -51,7 +51,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         await range.AssertSameStateAsync(load.Acknowledged.Max(write => write.Result.Version), load.Acknowledged.Count);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_leader_that_is_stopped_fails_no_request_and_leads_again_when_it_is_back()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");

@@ -85,7 +85,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
             );
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_meta_range_is_read_and_written_at_its_next_leader()
     {
         await _nodes.StartAsync(nodes: 4);
@@ -111,7 +111,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     }
 
     /// <summary>Its voters miss no leader, and the grain directory places the next one on the silent node.</summary>
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_idle_range_whose_first_node_is_silent_gets_a_leader_and_transactions_begin(bool isKilled)

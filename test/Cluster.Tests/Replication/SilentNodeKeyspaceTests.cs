@@ -27,7 +27,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Keyspaces_of_both_families_are_deleted(bool isKilled)
@@ -82,7 +82,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     }
 
     /// <summary>Otherwise it would go on acknowledging writes at level <c>one</c>.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_node_that_answers_and_failed_to_retire_its_replicas_is_asked_again()
     {
         var retirements = new FirstRetirementFails("Silo_2");
@@ -94,7 +94,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         Assert.True(retirements.Calls > 1);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_failure_of_a_node_that_answers_does_not_wait_for_a_silent_one()
     {
         await _nodes.StartAsync(3, services =>
@@ -113,7 +113,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     }
 
     /// <summary>The leader is silent for the deleting node only, and still reaches its followers.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_leader_that_was_not_retired_serves_nothing()
     {
         await _nodes.StartAsync(4);

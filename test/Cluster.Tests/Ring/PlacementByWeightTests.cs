@@ -10,9 +10,9 @@ namespace GrainDb.Cluster.Tests.Ring;
 
 public sealed class PlacementByWeightTests
 {
-    private static readonly int Ranges = Effort.Of(70, 700);
+    private const int Ranges = 700;
 
-    [Fact]
+    [LongFact]
     public async Task Weights_1_2_and_a_half_place_ranges_2_to_4_to_1()
     {
         using var directory = new TestDirectory();
@@ -63,7 +63,7 @@ public sealed class PlacementByWeightTests
         Assert.All(ranges, range => Assert.Equal(range.Leader, range.Descriptor.Replicas[0].Node));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_fourth_equal_node_would_take_a_quarter_and_nothing_moves_between_the_others()
     {
         using var directory = new TestDirectory();

@@ -37,7 +37,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Killed_in_the_middle_of_a_call_it_goes_on_elsewhere_and_the_effect_is_one()
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -61,7 +61,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         Assert.Single(await _client.HistoryAsync(1, "killed"), row => row == "stepScheduled second");
     }
 
-    [Fact]
+    [LongFact]
     public async Task Stopped_it_lets_go_of_whoever_waits_for_the_saga_which_ends_elsewhere()
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -123,7 +123,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task All_nodes_stopped_and_started_again_it_goes_on_by_itself()
     {
         _service.Scripts["first"] = static async (_, cancellation) =>

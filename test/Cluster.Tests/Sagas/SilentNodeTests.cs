@@ -40,7 +40,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Sagas_start_take_signals_and_end(bool isKilled)
@@ -79,7 +79,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.Equal("completed", (await waiting).Summary.Status);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_saga_that_runs_on_a_node_that_answers_is_found_there()
     {
         await EachAsync(async index => Assert.Null((await _client.StartAsync(0, $"busy{index}", "slow")).Failure));
@@ -106,7 +106,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
     }
 
     /// <summary>Node 0 takes the saga's node for silent, which still runs the step. The step has one attempt.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_cut_between_two_nodes_costs_a_slow_step_no_attempt()
     {
         var calls = 0;
@@ -136,7 +136,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
     /// <summary>
     /// The rows are appended behind the grain's back, as by a stand-in whose node dies before it can tell.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task A_grain_decides_by_rows_that_another_activation_has_appended()
     {
         Assert.Null((await _client.StartAsync(0, "shared", "slow")).Failure);
@@ -151,7 +151,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.True((await own.WaitAsync(int.MaxValue, TimeSpan.Zero, Token)).Saga!.Summary.IsPaused);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_stand_in_tells_the_own_grain_what_it_has_appended_and_leaves()
     {
         Assert.Null((await _client.StartAsync(0, "handed", "slow")).Failure);

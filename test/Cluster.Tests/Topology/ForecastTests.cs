@@ -15,7 +15,7 @@ public sealed class ForecastTests
     private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;
 
     /// <summary>The values are small, so that a record is several times as large as its key and value.</summary>
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task New_replicas_get_the_bytes_of_the_forecast(bool isIdle)

@@ -62,7 +62,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_is_drained_gives_everything_away_and_takes_its_share_again()
     {
         await DoneAsync(await Topology.DrainAsync("Silo_3", CancellationToken));
@@ -87,7 +87,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
         Assert.DoesNotContain(await _cluster.View(0).GetNodesAsync(CancellationToken), node => node.Name == "Silo_3");
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_plan_is_carried_out_as_it_was_shown_or_not_at_all()
     {
         var wish = new RingPlanRequest([], [], new Dictionary<string, double> { ["Silo_3"] = 3 });
@@ -114,7 +114,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
         await AssertAllThereAsync(1);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_last_three_nodes_cannot_leave()
     {
         await DoneAsync(await Topology.DecommissionAsync("Silo_3", CancellationToken));

@@ -63,7 +63,7 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         await AssertNoIntentsAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task An_open_transaction_is_gone_with_its_node_and_had_no_effect()
     {
         var transaction = await _client.BeginAsync(2);

@@ -55,7 +55,7 @@ public sealed class RepeatedRequestTests : IAsyncLifetime
             return (result.Version, result.Existed.ToString());
         });
 
-    [Theory]
+    [LongTheory]
     [InlineData("a", "b")]
     [InlineData("a", "x")]
     public Task Of_a_transaction_in_one_range_and_over_several(string first, string second) =>

@@ -32,7 +32,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Transactions_of_a_node_that_answers_commit(bool isKilled)
@@ -55,7 +55,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Transactions_of_the_silent_node_are_given_up_for_good()
     {
         var (committed, rolledBack, done) = (
@@ -98,7 +98,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
     }
 
     /// <summary>The intent is reported with a timestamp of the future, so it never grows old.</summary>
-    [Fact]
+    [LongFact]
     public async Task Recovery_aborts_a_young_intent_only_when_its_coordinator_is_silent()
     {
         var transaction = new TransactionId(Cluster.Service<HybridLogicalClock>(0).Now(), 1);

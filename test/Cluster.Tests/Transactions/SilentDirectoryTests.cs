@@ -12,7 +12,7 @@ public sealed class SilentDirectoryTests
     /// <summary>The part of each other silo: a 2 048th of the ring.</summary>
     private const uint SmallPart = 1 << 21;
 
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_transaction_gets_an_id_that_another_node_registers(bool isKilled)

@@ -34,7 +34,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_takes_no_more_than_its_bound_of_open_transactions()
     {
         var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);
@@ -57,7 +57,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         await _client.BeginAsync(0);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_transaction_that_is_forgotten_by_its_client_ends_by_itself()
     {
         var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);

@@ -67,7 +67,7 @@ public sealed class MvccModelTests
                 {
                     ReplicaOperations.Run(steps, ManyKeys);
                 },
-                iter: Effort.Of(3, 12)
+                iter: Effort.Of(1, 12)
             );
 
     private static byte[][] Text(params string[] keys) => [.. keys.Select(Encoding.UTF8.GetBytes)];

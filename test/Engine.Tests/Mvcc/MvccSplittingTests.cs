@@ -14,7 +14,7 @@ public sealed class MvccSplittingTests
     [Fact]
     public void EachPartHasItsVersions()
     {
-        for (var seed = 1; seed <= Effort.Of(15, 300); seed++)
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, Effort.Of(15, 300)))
             Divide(new Random(seed));
     }
 

@@ -26,7 +26,7 @@ public sealed class RingBalanceTests
     [MemberData(nameof(Families))]
     public void By_default_shares_are_within_a_tenth_of_the_weights_for_3_to_50_equal_nodes(string prefix, int first)
     {
-        for (var count = 3; count <= 50; count++)
+        for (var count = 3; count <= 50; count += Effort.Of(5, 1))
         {
             var deviations = Deviations(Ring(Names(prefix, first, count), HashRing.DefaultVirtualNodesPerUnit));
             Assert.InRange(deviations.Max(), 0, 0.10);

@@ -12,7 +12,7 @@ public sealed class RandomHistoryTests
     [Fact]
     public void Whatever_happens_every_promise_is_kept()
     {
-        for (var seed = 1; seed <= Effort.Of(60, Seeds); seed++)
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, Effort.Of(60, Seeds)))
         {
             var violations = RandomHistory.Run(seed);
             Assert.True(violations.Count == 0, $"seed {seed}: {string.Join('\n', violations)}");

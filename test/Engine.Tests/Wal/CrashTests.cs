@@ -94,7 +94,8 @@ public sealed class CrashTests
     public void A_crash_at_every_byte_loses_nothing_acknowledged()
     {
         var total = RunToEnd(ShortWorkload).BytesWritten;
-        for (var crashAt = 1L; crashAt <= total; crashAt++)
+        // The short form takes every seventh byte, which still meets each of the four outcomes in turn.
+        for (var crashAt = 1L; crashAt <= total; crashAt += Effort.Of(7, 1))
         {
             var seed = (int)crashAt;
             Crash(ShortWorkload, new() { CrashAtByte = crashAt }, disk => disk.AfterPowerLoss(

@@ -25,7 +25,7 @@ public sealed class EncodedReadTests
 
                 var expected = Expected(encoded, from, maxBytes);
                 Assert.Equal(from - 1 + expected.Count, (int)last.Value);
-                Assert.Equal(expected.SelectMany(b => b), destination.WrittenSpan.ToArray());
+                Assert.Equal(expected.SelectMany(b => b).ToArray().AsSpan(), destination.WrittenSpan);
                 Assert.Equal(destination.WrittenCount, bytes);
             }
         }

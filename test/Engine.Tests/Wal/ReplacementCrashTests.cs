@@ -104,7 +104,7 @@ public sealed class ReplacementCrashTests
             for (var stop = 0; ; stop++)
             {
                 var finished = false;
-                for (var seed = -2; seed < 6; seed++)
+                for (var seed = -2; seed < Effort.Of(1, 6); seed++)
                 {
                     var disk = Prepared(replacement);
                     StopBefore(disk, operation);

@@ -160,7 +160,6 @@ public sealed class ComebackTests
     [LongFact]
     public async Task Two_nodes_that_were_cut_off_from_each_other_talk_again_soon()
     {
-        Assert.SkipWhen(AwayFor == TimeSpan.Zero, "only with GRAINDB_FAULTS_MEASURE or GRAINDB_FAULTS_SECONDS");
         var network = CutNetworkTests.NewNetwork();
         await using var run = await FaultRun.StartAsync(
             new WorkloadOptions(),

@@ -53,7 +53,7 @@ public sealed class FullDiskTests
         await run.FinishAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Answers_readiness_and_metrics_name_a_full_disk_and_the_log_names_it_once()
     {
         const int Nodes = 3;

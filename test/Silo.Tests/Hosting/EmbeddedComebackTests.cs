@@ -27,7 +27,7 @@ public sealed class EmbeddedComebackTests
     [LongFact]
     public Task All_regions_come_back_and_link_again() => ComeBackAsync(nodes: 2, times: 1, "eu", "us");
 
-    [Fact(Explicit = true)]
+    [LongFact]
     public Task A_hundred_comebacks_leave_nothing_behind() => ComeBackAsync(nodes: 1, times: 100);
 
     private static async Task ComeBackAsync(int nodes, int times, params string[] regions)

@@ -103,7 +103,7 @@ public sealed class EmbeddedTests : IDisposable
     /// Two requests have begun when it is told to stop, and are finished when nobody can connect any more: the last
     /// moment at which anything may come.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task While_it_drains_it_goes_on_serving_and_ends_each_connection_with_its_answer()
     {
         var cancellation = TestContext.Current.CancellationToken;
@@ -124,7 +124,7 @@ public sealed class EmbeddedTests : IDisposable
         await process.ExitAsync(cancellation);
     }
 
-    [Fact]
+    [LongFact]
     public async Task When_it_is_told_to_stop_whoever_waits_gets_an_answer()
     {
         var cancellation = TestContext.Current.CancellationToken;
@@ -186,7 +186,7 @@ public sealed class EmbeddedTests : IDisposable
             .Where(line => line.StartsWith("http_server_active_requests{", StringComparison.Ordinal))
             .Sum(line => int.Parse(line.Split("} ")[1].Split(' ')[0], CultureInfo.InvariantCulture));
 
-    [Fact]
+    [LongFact]
     public async Task Ends_with_0_when_told_to_while_it_starts()
     {
         await using var process = GrainDbProcess.Start(_directory.Path, "--http", "http://127.0.0.1:0");

@@ -52,7 +52,7 @@ public sealed class KilledNodesTests : IDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_killed_node_is_declared_dead_and_comes_back()
     {
         await using var first = Start(1);
@@ -72,7 +72,7 @@ public sealed class KilledNodesTests : IDisposable
             await process.EndsWellAsync(TestContext.Current.CancellationToken);
     }
 
-    [Fact]
+    [LongFact]
     public async Task After_all_were_killed_one_alone_comes_back_without_waiting_for_the_dead()
     {
         var all = new[] { Start(1), Start(2), Start(3) };

@@ -13,7 +13,7 @@ namespace GrainDb.Silo.Tests.Processes;
 public sealed class MembershipServerTests : IDisposable
 {
     /// <summary>Each is a process that starts twice.</summary>
-    private static readonly int Nodes = Effort.Of(1, 3);
+    private const int Nodes = 3;
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -40,14 +40,14 @@ public sealed class MembershipServerTests : IDisposable
             "0"
         );
 
-    [Fact]
+    [LongFact]
     public async Task On_PostgreSQL_a_cluster_comes_back_on_other_ports_after_kill()
     {
         await using var server = await PostgresServer.StartAsync();
         await ComesBackAsync($"postgres:{server.Connection}");
     }
 
-    [Fact]
+    [LongFact]
     public async Task On_Redis_a_cluster_comes_back_on_other_ports_after_kill()
     {
         await using var server = await RedisServer.StartAsync();
@@ -88,8 +88,7 @@ public sealed class MembershipServerTests : IDisposable
                     second.Errors,
                     StringComparison.Ordinal
                 );
-                if (Nodes > 1)
-                    await HangsAndComesBackAsync(first, $"http://127.0.0.1:{port}/v1/nodes");
+                await HangsAndComesBackAsync(first, $"http://127.0.0.1:{port}/v1/nodes");
             }
         );
 
@@ -157,14 +156,14 @@ public sealed class MembershipServerTests : IDisposable
         Assert.DoesNotContain("cret", line, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData("postgres:Host=127.0.0.1;Password=s;ecret", "must be as in postgres:Host=")]
     [InlineData("postgres://graindb:secret@127.0.0.1/db", "must be as in postgres:Host=")]
     [InlineData("redis:127.0.0.1:6379,password=s,ecret=1", "must be as in redis:")]
     [InlineData("redis:password=secret", "must be as in redis:")]
     public Task What_is_no_connection_string(string membership, string because) => RefusedAsync(membership, because);
 
-    [Fact]
+    [LongFact]
     public async Task A_server_that_is_away()
     {
         var port = TestPorts.Take();
@@ -178,7 +177,7 @@ public sealed class MembershipServerTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_server_that_never_answers()
     {
         using var mute = new Socket(SocketType.Stream, ProtocolType.Tcp);
@@ -200,7 +199,7 @@ public sealed class MembershipServerTests : IDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_wrong_password()
     {
         await using var postgres = await PostgresServer.StartAsync();

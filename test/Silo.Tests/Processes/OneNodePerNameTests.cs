@@ -46,7 +46,7 @@ public sealed class OneNodePerNameTests : IDisposable
         Assert.EndsWith("each node needs a name of its own (--node)", line, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_second_node_of_a_name_is_refused_and_the_first_one_stays()
     {
         var (port, silo) = (TestPorts.Take(), TestPorts.Take());
@@ -66,7 +66,7 @@ public sealed class OneNodePerNameTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Of_two_that_start_in_the_same_moment_exactly_one_stays()
     {
         var (ports, silos) = (
@@ -92,7 +92,7 @@ public sealed class OneNodePerNameTests : IDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_with_a_new_disk_takes_the_name_of_a_killed_one_at_once()
     {
         var port = TestPorts.Take();

@@ -88,7 +88,7 @@ public sealed class OwnMembershipTests : IDisposable
             Assert.DoesNotContain(secret, logs, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_with_an_empty_directory_makes_no_database()
     {
         var ports = new Ports();

@@ -45,7 +45,7 @@ public sealed class RefusalTests : IDisposable
             await RefusedAsync("--nods", "3")
         );
 
-    [Fact]
+    [LongFact]
     public async Task A_wrong_value_of_the_environment()
     {
         await using var process = GrainDbProcess.Start(
@@ -56,7 +56,7 @@ public sealed class RefusalTests : IDisposable
         Assert.Equal("graindb: GrainDb:Nodes many: must be a whole number from 1 to 16\n", process.Errors);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_certificate_that_does_not_exist()
     {
         await using var process = GrainDbProcess.Start(
@@ -70,7 +70,7 @@ public sealed class RefusalTests : IDisposable
         Assert.Contains("absent.pem: must be a PEM certificate", LastOfTwoLines(process), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_network_that_was_opened_is_warned_of_at_every_start()
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
@@ -106,7 +106,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_data_directory_that_is_a_file()
     {
         await File.WriteAllTextAsync(_directory["data"], "", TestContext.Current.CancellationToken);
@@ -130,7 +130,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_taken_silo_port()
     {
         using var taken = new Socket(SocketType.Stream, ProtocolType.Tcp);
@@ -156,7 +156,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_second_process_on_the_same_data()
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
@@ -169,7 +169,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_second_process_for_the_same_node()
     {
         string[] Node(string membership, string url) =>
@@ -200,7 +200,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Fewer_nodes_than_the_ranges_need()
     {
         Directory.CreateDirectory(_directory["data"]);

@@ -16,7 +16,7 @@ public sealed class RegionProcessTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [LongFact]
     public async Task An_embedded_database_serves_each_region_on_its_own_port()
     {
         await using var process = GrainDbProcess.Start(
