@@ -1,7 +1,9 @@
 # shellcheck shell=bash
-# For checks that start programs. It changes to an empty directory outside the checkout. When the check ends, that and the programs go too.
+# For checks that start programs. It changes to an empty directory outside the checkout. When the check ends, that and
+# the programs go too.
 
-command -v curl >/dev/null || { echo "curl is missing"; exit 77; }
+type curl python3 >/dev/null 2>&1 || { echo "curl or python3 is missing"; exit 77; }
+ci=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 hanging_seconds=180
 scratch=$(mktemp -d)
 cd "$scratch" || exit
@@ -47,14 +49,19 @@ stop() { # name
     wait "${pids[$1]}" || fail "$1 ended with exit code $?"
 }
 
-free_port() {
-    local port=$((22000 + RANDOM % 900))
-    while (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((port + 1)); done
-    echo "$port"
+take_port() { # sets $port to one that no other check or test takes until this check ends
+    start port python3 "$ci/hold-port.py"
+    await port 'port '
+    port=$(cut -d ' ' -f 2 "$scratch/port.log")
 }
 
 start_database() { # program: starts an empty database, and sets $database to its address
-    database=http://127.0.0.1:$(free_port)
-    start database "$1" --http "$database" --data "$(mktemp -d -p "$scratch")"
+    take_port
+    database=http://127.0.0.1:$port data=$(mktemp -d -p "$scratch")
+    restart_database "$1"
+}
+
+restart_database() { # program: starts it on the address and the data of the last database
+    start database "$1" --http "$database" --data "$data"
     await database 'graindb ready ' 3
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# deliberate-errors.sh DIRECTORY: the packages there make no deliberate errors. Each needs the type DeliberateError, which only Debug builds have.
+# deliberate-errors.sh DIRECTORY: the packages there make no deliberate errors. Each needs the type DeliberateError,
+# which only Debug builds have.
 set -euo pipefail
 command -v unzip >/dev/null || { echo "unzip is missing"; exit 77; }
 engine=$(mktemp)

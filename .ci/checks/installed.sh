@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# installed.sh DIRECTORY: uses the packages there as a new user does. Commands and code come from the READMEs inside the packages; only the server's address differs.
+# installed.sh DIRECTORY: uses the packages there as a new user does. Commands and code come from the READMEs inside
+# the packages; only the server's address differs.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ARTIFACTS=$(cd "$1" && pwd)
@@ -8,7 +9,8 @@ command -v unzip >/dev/null || { echo "unzip is missing"; exit 77; }
 # shellcheck source=.ci/programs.sh
 . "$root/.ci/programs.sh"
 
-# NuGet never looks again at a version that it has cached. So this check has a cache of its own, and borrows only the packages of others.
+# NuGet never looks again at a version that it has cached. So this check has a cache of its own, and borrows only the
+# packages of others.
 mkdir borrowed
 cache=${NUGET_PACKAGES:-$HOME/.nuget/packages}
 [ ! -d "$cache" ] || find "$cache/" -mindepth 1 -maxdepth 1 ! -name 'graindb*' -exec ln -s -t borrowed {} +
@@ -16,7 +18,8 @@ export NUGET_PACKAGES=$scratch/packages NUGET_FALLBACK_PACKAGES=$scratch/borrowe
 export NuGetAudit=false # as in Directory.Build.props: a feed may have no audit source
 
 blocks() { # package language condition: the blocks of its README whose `text` meets a condition of awk
-    unzip -p "$ARTIFACTS/$1".[0-9]*.nupkg '*.md' | sed "s|http://localhost:8080|${database:-}|g" | awk -v fence="\`\`\`$2" '
+    unzip -p "$ARTIFACTS/$1".[0-9]*.nupkg '*.md' | sed "s|http://localhost:8080|${database:-}|g" |
+        awk -v fence="\`\`\`$2" '
         $0 == fence { inside = 1; text = ""; next }
         inside && /^```/ { inside = 0; if ('"$3"') { printf "%s", text; found = 1 } }
         inside { text = text $0 "\n" }
@@ -42,20 +45,24 @@ prints_what_it_says() { # command...: runs the client's README on an empty datab
 
 echo "--- the tool"
 mkdir home
-DOTNET_CLI_HOME=$scratch/home DOTNET_ADD_GLOBAL_TOOLS_TO_PATH=false DOTNET_GENERATE_ASPNET_CERTIFICATE=false type_in graindb dotnet
+DOTNET_CLI_HOME=$scratch/home DOTNET_ADD_GLOBAL_TOOLS_TO_PATH=false DOTNET_GENERATE_ASPNET_CERTIFICATE=false \
+    type_in graindb dotnet
 DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
 export DOTNET_ROOT PATH=$scratch/home/.dotnet/tools:$PATH
 start_database graindb
 said=$(GRAINDB_ENDPOINT=$database type_in graindb graindb)
 expect "the tool's README" hello "${said##*$'\n'}"
-for page in / /console /console/main.js /docs /dashboard /metrics; do curl -fsSL -o /dev/null "$database$page" || fail "the tool does not serve $page"; done
+for page in / /console /console/main.js /docs /dashboard /metrics; do
+    curl -fsSL -o /dev/null "$database$page" || fail "the tool does not serve $page"
+done
 stop database
 
 echo "--- GrainDb.Client, after $SECONDS s"
 mkdir "$scratch/client" && cd "$scratch/client"
 type_in GrainDb.Client dotnet
 blocks GrainDb.Client csharp 'text ~ /JsonSerializerContext/' >ShopJson.cs
-blocks GrainDb.Client csharp 'text !~ /JsonSerializerContext|^builder/' | sed "s|\"$database\"|Environment.GetEnvironmentVariable(\"DATABASE\")!|" >Program.cs
+blocks GrainDb.Client csharp 'text !~ /JsonSerializerContext|^builder/' |
+    sed "s|\"$database\"|Environment.GetEnvironmentVariable(\"DATABASE\")!|" >Program.cs
 dotnet build --no-restore -warnaserror
 if grep -qi orleans obj/project.assets.json; then fail "the client depends on Orleans"; fi
 prints_what_it_says dotnet run --no-build
@@ -70,18 +77,23 @@ echo "--- GrainDb.Testing, after $SECONDS s"
 mkdir "$scratch/tests" && cd "$scratch/tests"
 dotnet new console --no-restore
 rm Program.cs
-dotnet add package xunit.v3 --no-restore --version "$(sed -n 's/.*"xunit.v3" Version="\([^"]*\)".*/\1/p' "$root/Directory.Packages.props")"
+dotnet add package xunit.v3 --no-restore \
+    --version "$(sed -n 's/.*"xunit.v3" Version="\([^"]*\)".*/\1/p' "$root/Directory.Packages.props")"
 type_in GrainDb.Testing dotnet
 blocks GrainDb.Testing csharp 1 >BasketTests.cs
 dotnet build
-timeout "$hanging_seconds" dotnet run --no-build >"$scratch/tests.log" 2>&1 || fail "the example of GrainDb.Testing failed"
+timeout "$hanging_seconds" dotnet run --no-build >"$scratch/tests.log" 2>&1 ||
+    fail "the example of GrainDb.Testing failed"
 grep 'Total: 1,' "$scratch/tests.log" || fail "the example of GrainDb.Testing did not run"
 
 echo "--- GrainDb.Server, after $SECONDS s"
 mkdir "$scratch/silo" && cd "$scratch/silo"
 type_in GrainDb.Server dotnet
-blocks GrainDb.Server csharp 1 | sed "s/UseLocalhostClustering()/UseLocalhostClustering($(free_port), gatewayPort: 0)/" >Program.cs
+take_port
+blocks GrainDb.Server csharp 1 |
+    sed "s/UseLocalhostClustering()/UseLocalhostClustering($port, gatewayPort: 0)/" >Program.cs
 dotnet build --no-restore -warnaserror
-timeout "$hanging_seconds" dotnet run --no-build >"$scratch/silo.log" 2>&1 || fail "the example of GrainDb.Server failed"
+timeout "$hanging_seconds" dotnet run --no-build >"$scratch/silo.log" 2>&1 ||
+    fail "the example of GrainDb.Server failed"
 line=$(sed -n 's|.*// prints: ||p' Program.cs)
 grep -F -- "${line:?}" "$scratch/silo.log" || fail "the example of GrainDb.Server did not print '$line'"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# pack.sh DIRECTORY: `dotnet pack` in a fresh clone of the last commit. Its packages go to DIRECTORY, and nothing else of the clone stays.
+# pack.sh DIRECTORY: `dotnet pack` in a fresh clone of the last commit. Its packages go to DIRECTORY, and nothing else
+# of the clone stays.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# The checkout may belong to another user, and git does not pass settings from the environment to the source of a clone.
+# The checkout may belong to another user, and git passes no settings from the environment to the source of a clone.
 printf '[safe]\ndirectory = %s\n' "$root" "$root/.git" >"$scratch/gitconfig"
 GIT_CONFIG_GLOBAL=$scratch/gitconfig git clone --quiet --no-local --depth 1 "$root" "$scratch/clone"
 (cd "$scratch/clone" && dotnet pack)

@@ -6,13 +6,15 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$root/.ci/programs.sh"
 
 start_sample() { # name sample settings...
-    start "$1" "$root/samples/$2/bin/Debug/net10.0/$2" --contentRoot "$root/samples/$2" --urls http://127.0.0.1:0 "${@:3}"
+    start "$1" "$root/samples/$2/bin/Debug/net10.0/$2" --contentRoot "$root/samples/$2" \
+        --urls http://127.0.0.1:0 "${@:3}"
     await "$1" 'Application started'
 }
 address_of() { sed -n 's/.*Now listening on: //p' "$1.log"; }
 ask() { curl --no-progress-meter --max-time "$hanging_seconds" "$@"; }
-statuses() { # curl's arguments: sends all requests at once, and prints how often each status came, as in "5x200 15x429"
-    ask --parallel --parallel-immediate --write-out '%{stderr}%{http_code}\n' "$@" 2>&1 >/dev/null | sort | uniq -c | awk '{ print $1 "x" $2 }' | paste -sd ' '
+statuses() { # curl's arguments: sends all requests at once, and counts each status, as in "5x200 15x429"
+    ask --parallel --parallel-immediate --write-out '%{stderr}%{http_code}\n' "$@" 2>&1 >/dev/null |
+        sort | uniq -c | awk '{ print $1 "x" $2 }' | paste -sd ' '
 }
 order() { statuses -X PUT -H 'Content-Type: application/json' -d "{\"item\":\"apple\",\"quantity\":$1}" "${@:2}"; }
 

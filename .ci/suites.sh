@@ -1,0 +1,39 @@
+# shellcheck shell=bash
+# Reads the table .ci/suites. The current directory is the repository.
+
+suite_names() { awk '/^[a-z]/ { print $1 }' .ci/suites; }
+
+values_of() { # suite kind: one value a line
+    awk -v suite="$1" -v kind="$2" '
+        /^[a-z]/ { inside = $1 == suite }
+        inside && /^ / && $1 == kind { for (i = 2; i <= NF; i++) print $i }' .ci/suites
+}
+
+# long_files PATH...: the files there with tests that `dotnet test` skips or shortens.
+long_files() {
+    git grep --untracked -lE '\bLong(Fact|Theory)\b|\bEffort\.|\bExplicit *= *true' -- "$@" ':!test/Support' |
+        grep '\.cs$' || true
+}
+
+# The files of a suite: those under its `tests` that no earlier suite has.
+files_of() {
+    local suite own others=()
+    mapfile -t own < <(values_of "$1" tests)
+    [ "${#own[@]}" -gt 0 ] || return 0
+    for suite in $(suite_names); do
+        [ "$suite" != "$1" ] || break
+        mapfile -t -O "${#others[@]}" others < <(values_of "$suite" tests | sed 's/^/:!/')
+    done
+    long_files "${own[@]}" "${others[@]}"
+}
+
+# queries_of FILE: xUnit's queries for what the short form leaves out. With Effort that is a whole class.
+queries_of() {
+    local trait='[Form=long]'
+    if grep -qE '\bEffort\.' "$1"; then trait=; fi
+    awk -v trait="$trait" '
+        $1 == "namespace" { space = substr($2, 1, length($2) - 1) }
+        /^public / && match($0, /class [A-Za-z0-9]+(Tests|Properties)/) {
+            print "/*/" space "/" substr($0, RSTART + 6, RLENGTH - 6) "/*" trait
+        }' "$1"
+}
