@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Whether a change costs speed: puts, gets, scans and transfers of 64 clients, on a cluster of each of two builds, in turn.
+# Whether a change costs speed: puts, gets, scans and transfers of 64 clients, on a cluster of each of two builds, in
+# turn.
 #
 #   deploy/compare-builds.sh /tmp/before/src/Silo/bin/Release/net10.0/graindb src/Silo/bin/Release/net10.0/graindb
 #
-# Each cluster has three processes, and clients ask all of them. Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds, and the slowest
-# and the fastest round. WORKS names the workloads. BASE_PORT (28700). Needs a Release build of the load tool. Exit codes: 0 done, 1 a request failed, 2 wrong use.
+# Each cluster has three processes, and clients ask all of them. Prints medians of ROUNDS (5) rounds of SECS (4)
+# seconds, after WARM (15) seconds, and the slowest and the fastest round. WORKS names the workloads. BASE_PORT (28700).
+# Needs a Release build of the load tool. Exit codes: 0 done, 1 a request failed, 2 wrong use.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -20,7 +22,8 @@ fi
 scratch=$(mktemp -d)
 declare -A binary=([before]=$1 [after]=$2) first=([before]=$base [after]=$((base + 40)))
 cluster() { # side command
-    GRAINDB_BINARY=${binary[$1]} GRAINDB_DATA=$scratch/$1 GRAINDB_HTTP_BASE=${first[$1]} GRAINDB_SILO_BASE=$((first[$1] + 10)) GRAINDB_GATEWAY_BASE=$((first[$1] + 20)) \
+    GRAINDB_BINARY=${binary[$1]} GRAINDB_DATA=$scratch/$1 GRAINDB_HTTP_BASE=${first[$1]} \
+        GRAINDB_SILO_BASE=$((first[$1] + 10)) GRAINDB_GATEWAY_BASE=$((first[$1] + 20)) \
         "$repository/deploy/local-cluster.sh" "$2" >/dev/null
 }
 trap 'cluster before down || true; cluster after down || true; rm -rf "$scratch"' EXIT
@@ -29,12 +32,17 @@ trap 'exit 1' INT TERM
 urls() { seq -s , -f 'http://127.0.0.1:%g' $((first[$1] + 1)) $((first[$1] + 3)); }
 figure() { sed -n "s/^ *\"$1\": *\([0-9]*\).*/\1/p" "$scratch/report"; }
 drive() { # side work seconds: prints operations a second, and microseconds of the servers for each
-    "$loadtool" run --endpoints "$(urls "$1")" --workload "$2" --keys $keys --warmup 1s --duration "$3s" --json "$scratch/report" \
+    "$loadtool" run --endpoints "$(urls "$1")" --workload "$2" --keys $keys --warmup 1s --duration "$3s" \
+        --json "$scratch/report" \
         --server-pid "$(cut -d ' ' -f 1 "$scratch/$1"/run/*.pid | paste -s -d ,)" >/dev/null
-    grep -q '"errors": *{}' "$scratch/report" || { echo "compare-builds: $1 $2: $(grep -A 3 '"errors"' "$scratch/report")" >&2; exit 1; }
+    grep -q '"errors": *{}' "$scratch/report" ||
+        { echo "compare-builds: $1 $2: $(grep -A 3 '"errors"' "$scratch/report")" >&2; exit 1; }
     echo "$(figure operationsPerSecond) $(figure serverMicrosecondsPerOperation)"
 }
-spread() { cut -d ' ' -f "$2" "$scratch/$1" | sort -n | awk '{ value[NR] = $1 } END { print value[int((NR + 1) / 2)] " (" value[1] " to " value[NR] ")" }'; }
+spread() {
+    cut -d ' ' -f "$2" "$scratch/$1" | sort -n |
+        awk '{ value[NR] = $1 } END { print value[int((NR + 1) / 2)] " (" value[1] " to " value[NR] ")" }'
+}
 
 for side in before after; do
     cluster $side up
@@ -45,5 +53,7 @@ for work in ${WORKS:-get scan put transfer}; do
     for _ in $(seq "${ROUNDS:-5}"); do
         for side in before after; do drive $side "$work" "${SECS:-4}" >>"$scratch/$side-$work"; done
     done
-    for side in before after; do echo "$work, $side: $(spread "$side-$work" 1) a second, $(spread "$side-$work" 2) server µs"; done
+    for side in before after; do
+        echo "$work, $side: $(spread "$side-$work" 1) a second, $(spread "$side-$work" 2) server µs"
+    done
 done

@@ -5,8 +5,8 @@
 #   deploy/load-sample.sh [ENDPOINT]     http://localhost:8080 by default
 #
 # Takes the files from /usr/share/iso-codes when the package is installed; else installs it (as root), or downloads and
-# unpacks it below artifacts/. ISO_CODES_DIR names a directory that holds them already. Running it again changes nothing but
-# versions. Exit codes: 0 loaded and counted again by scans; 1 not; 2 wrong use; 3 the data set cannot be had here.
+# unpacks it below artifacts/. ISO_CODES_DIR names a directory that holds them already. Running it again changes nothing
+# but versions. Exit codes: 0 loaded and counted again by scans; 1 not; 2 wrong use; 3 the data set cannot be had here.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -57,8 +57,11 @@ find_files() {
 
 if ! find_files; then
     [ -z "${ISO_CODES_DIR:-}" ] || fail 3 "ISO_CODES_DIR=$ISO_CODES_DIR holds no iso_639-3.json and iso_3166-2.json"
-    command -v apt-get >/dev/null || fail 3 "the ISO codes come as Debian's package iso-codes, and there is no apt-get here; unpack it and set ISO_CODES_DIR"
-    install_package || unpack_package || fail 3 "Debian's package iso-codes could neither be installed nor downloaded; unpack it and set ISO_CODES_DIR"
+    advice="unpack it and set ISO_CODES_DIR"
+    command -v apt-get >/dev/null ||
+        fail 3 "the ISO codes come as Debian's package iso-codes, and there is no apt-get here; $advice"
+    install_package || unpack_package ||
+        fail 3 "Debian's package iso-codes could neither be installed nor downloaded; $advice"
     find_files || fail 3 "the package iso-codes does not hold the files that are expected"
 fi
 say "data set: $files"
@@ -67,8 +70,10 @@ say "data set: $files"
 
 body=$(mktemp)
 trap 'rm -f "$body"' EXIT
-status=$(curl -sS -o "$body" -w '%{http_code}' -X PUT "$endpoint/v1/keyspaces/$keyspace" -H 'Content-Type: application/json' \
-    -d '{"family":"strong","partitioning":"range","splitKeys":["languages/i","languages/q","subdivisions/"]}') || fail 1 "no answer from $endpoint"
+status=$(curl -sS -o "$body" -w '%{http_code}' -X PUT "$endpoint/v1/keyspaces/$keyspace" \
+    -H 'Content-Type: application/json' \
+    -d '{"family":"strong","partitioning":"range","splitKeys":["languages/i","languages/q","subdivisions/"]}') ||
+    fail 1 "no answer from $endpoint"
 case $status in
     201) say "keyspace $keyspace created" ;;
     200) say "keyspace $keyspace exists" ;;
@@ -79,7 +84,8 @@ esac
 
 tool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool.dll
 if [ ! -f "$tool" ]; then
-    dotnet build -c Release "$repository/test/Tools/LoadTool" --nologo -v quiet || fail 1 "test/Tools/LoadTool does not build"
+    dotnet build -c Release "$repository/test/Tools/LoadTool" --nologo -v quiet ||
+        fail 1 "test/Tools/LoadTool does not build"
 fi
 
 total=0

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs a GrainDb cluster of separate processes on this host.
 #
-#   deploy/local-cluster.sh up [N]       start node1..nodeN (3), HTTP on 127.0.0.1:8081..., wait until all are ready; more nodes than before join
+#   deploy/local-cluster.sh up [N]       start node1..nodeN (3), HTTP on 127.0.0.1:8081..., wait until all are ready;
+#                                        more nodes than before join
 #   deploy/local-cluster.sh status       one line per node
 #   deploy/local-cluster.sh kill NODE    SIGKILL, as a crash would
 #   deploy/local-cluster.sh start NODE   start a node that is down, wait until it is ready
@@ -28,8 +29,8 @@ fail() { printf 'local-cluster: %s\n' "$*" >&2; exit 1; }
 misuse() { printf 'local-cluster: %s\n' "$*" >&2; exit 2; }
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"; }
 
-# The process of a node, if it runs. A number that another program got in the meantime does not count: the name and the start time
-# that were noted at the start must still be those of the process.
+# The process of a node, if it runs. A number that another program got in the meantime does not count: the name and the
+# start time that were noted at the start must still be those of the process.
 started_at() { awk '{ sub(/^.*\) /, ""); if ($1 != "Z") print $20 }' "/proc/$1/stat" 2>/dev/null || true; }
 running() {
     local file=$data/run/$1.pid pid start
@@ -40,8 +41,13 @@ running() {
 
 names() { cat "$data/run/nodes"; } # every node of the cluster, with commas
 
-# The nodes that hold the first meta range, of those that the cluster began with: an odd number of at most 7. Every start must name the same.
-bootstrap() { { cat "$data/run/first-nodes" 2>/dev/null || names; } | awk -F, '{ n = NF > 7 ? 7 : NF - 1 + NF % 2; line = $1; for (i = 2; i <= n; i++) line = line "," $i; print line }'; }
+# The nodes that hold the first meta range, of those that the cluster began with: an odd number of at most 7. Every
+# start must name the same.
+bootstrap() {
+    { cat "$data/run/first-nodes" 2>/dev/null || names; } | awk -F, '{
+        n = NF > 7 ? 7 : NF - 1 + NF % 2; line = $1; for (i = 2; i <= n; i++) line = line "," $i; print line
+    }'
+}
 
 require_cluster() { [ -f "$data/run/nodes" ] || fail "no cluster in $data: start one with 'up'"; }
 
@@ -55,7 +61,8 @@ url() { printf 'http://127.0.0.1:%d' "$((http_base + ${1#node}))"; }
 
 launch() { # node; returns at once
     local node=$1 number=${1#node} pid
-    # In a session of its own, so that Ctrl-C in this terminal does not reach it. $! is the node itself: setsid replaces itself.
+    # In a session of its own, so that Ctrl-C in this terminal does not reach it. $! is the node itself: setsid replaces
+    # itself.
     : >"$data/run/$node.out"
     setsid "$binary" --node "$node" --http "$(url "$node")" \
         --silo-port "$((silo_base + number))" --gateway-port "$((gateway_base + number))" --advertise 127.0.0.1 \
@@ -66,14 +73,17 @@ launch() { # node; returns at once
     say "$pid $(started_at "$pid")" >"$data/run/$node.pid"
 }
 
-# Waits for the ready line, or for the end of the process. Both end the wait at once: tail ends with the process that it follows.
+# Waits for the ready line, or for the end of the process. Both end the wait at once: tail ends with the process that it
+# follows.
 await_ready() { # node seconds
     local node=$1 pid
     pid=$(running "$node") || { give_reason "$node"; return 1; }
-    if grep -q '^graindb ready ' < <(timeout "$2" tail --pid="$pid" -s 0.1 -n +1 -f "$data/run/$node.out" 2>/dev/null); then
+    if grep -q '^graindb ready ' \
+        < <(timeout "$2" tail --pid="$pid" -s 0.1 -n +1 -f "$data/run/$node.out" 2>/dev/null); then
         say "$(tail -n 1 "$data/run/$node.out")"
     elif running "$node" >/dev/null; then
-        printf 'local-cluster: %s is not ready after %s s; it goes on trying, see %s\n' "$node" "$ready_seconds" "$data/run/$node.log" >&2
+        printf 'local-cluster: %s is not ready after %s s; it goes on trying, see %s\n' \
+            "$node" "$ready_seconds" "$data/run/$node.log" >&2
         return 1
     else
         give_reason "$node"
@@ -127,7 +137,8 @@ up() {
     if [ -z "${GRAINDB_BINARY:-}" ] && ! any_running "$list"; then # never under the feet of a running node
         say "building"
         local output
-        output=$(dotnet build "$repository/src/Silo" -c Release --nologo -v quiet 2>&1) || fail "the build failed: $output"
+        output=$(dotnet build "$repository/src/Silo" -c Release --nologo -v quiet 2>&1) ||
+            fail "the build failed: $output"
     fi
     [ -x "$binary" ] || fail "$binary is missing"
     mkdir -p "$data/run" || fail "$data is not usable"

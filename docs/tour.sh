@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A tour of GrainDb with curl. Every step prints the request, checks the answer, and stops the tour when it is not what it
-# must be. It can be run again and again: it leaves the data as it found them.
+# A tour of GrainDb with curl. Every step prints the request, checks the answer, and stops the tour when it is not what
+# it must be. It can be run again and again: it leaves the data as it found them.
 #
 #   docs/tour.sh [ENDPOINT]     http://localhost:8080 by default
 #
@@ -30,7 +30,8 @@ call() {
     done
     printf '\n'
     : >"$scratch/body"
-    status=$(curl -sS -m 30 -g -X "$method" -o "$scratch/body" -D "$scratch/headers" -w '%{http_code}' "$@" "$endpoint$path") ||
+    status=$(curl -sS -m 30 -g -X "$method" -o "$scratch/body" -D "$scratch/headers" -w '%{http_code}' \
+        "$@" "$endpoint$path") ||
         stop "no answer from $endpoint"
     body=$(tr -d '\0' <"$scratch/body")
     compact=${body//[[:space:]]/}
@@ -269,33 +270,39 @@ title "Several operations in one request: each has its own status"
 call POST /v1/batch -H 'Content-Type: application/json' \
     -d '{"ops":[{"get":{"keyspace":"iso","key":"languages/deu"}},{"get":{"keyspace":"iso","key":"languages/?"}}]}'
 expect_status 200
-expect "the first must be found, the second not" has_in_order '"status":200' "\"version\":\"$third\"" '"status":404' '"code":"key_not_found"'
+expect "the first must be found, the second not" \
+    has_in_order '"status":200' "\"version\":\"$third\"" '"status":404' '"code":"key_not_found"'
 
-title "Several keys as one transaction, in one request: all checks hold, or nothing is written. The keys are in two ranges"
+title "Several keys as one transaction, in one request: all checks hold, or nothing is written." \
+    "The keys are in two ranges"
 alice='"keyspace":"iso","key":"account/alice"'
 bob='"keyspace":"iso","key":"tour/bob"'
 for key in account/alice tour/bob; do
     call DELETE "/v1/kv/iso/$key"
     expect_status 204
 done
-call POST /v1/transact -H 'Content-Type: application/json' \
-    -d "{\"checks\":[{$alice,\"exists\":false}],\"writes\":[{\"put\":{$alice,\"value\":\"100\"}},{\"put\":{$bob,\"value\":\"0\"}}]}"
+writes="\"writes\":[{\"put\":{$alice,\"value\":\"100\"}},{\"put\":{$bob,\"value\":\"0\"}}]"
+call POST /v1/transact -H 'Content-Type: application/json' -d "{\"checks\":[{$alice,\"exists\":false}],$writes}"
 expect_status 200
 opened=$(member commitTimestamp)
-expect "both must have the commit's timestamp as their version" has_in_order '"committed":true' "\"results\":[{\"version\":\"$opened\"},{\"version\":\"$opened\"}]"
+expect "both must have the commit's timestamp as their version" \
+    has_in_order '"committed":true' "\"results\":[{\"version\":\"$opened\"},{\"version\":\"$opened\"}]"
 call GET /v1/kv/iso/tour/bob
 expect_status 200
 expect "which is the ETag" is "$(version)" "$opened"
-call POST /v1/transact -H 'Content-Type: application/json' -d "{\"checks\":[{$alice,\"exists\":false}],\"writes\":[{\"delete\":{$bob}}]}"
+call POST /v1/transact -H 'Content-Type: application/json' \
+    -d "{\"checks\":[{$alice,\"exists\":false}],\"writes\":[{\"delete\":{$bob}}]}"
 expect_status 200
-expect "a check that does not hold is an answer" has_in_order '"committed":false' '"failedChecks":[{"index":0,' '"exists":false' '"results":[]'
+expect "a check that does not hold is an answer" \
+    has_in_order '"committed":false' '"failedChecks":[{"index":0,' '"exists":false' '"results":[]'
 
 title "Sent again with its Idempotency-Key, a request happens once and is answered twice"
 once="tour-$(date +%s)-$RANDOM$RANDOM"
 transfer="{\"reads\":[{$alice}],\"writes\":[{\"increment\":{$alice,\"by\":-30}},{\"increment\":{$bob,\"by\":30}}]}"
 call POST /v1/transact -H 'Content-Type: application/json' -H "Idempotency-Key: $once" -d "$transfer"
 expect_status 200
-expect "reads see the state before, increments tell the state after" has_in_order '"found":true' '"value":"100"' '"value":70' '"value":30'
+expect "reads see the state before, increments tell the state after" \
+    has_in_order '"found":true' '"value":"100"' '"value":70' '"value":30'
 expect "it is no replay" is "$(header GrainDb-Idempotent-Replay)" ''
 answered=$compact
 call POST /v1/transact -H 'Content-Type: application/json' -H "Idempotency-Key: $once" -d "$transfer"
@@ -336,7 +343,8 @@ for key in account/alice tour/bob; do
 done
 call GET "/v1/txn/$txn"
 expect_status 200
-expect "the transaction must be known as committed" has_in_order '"status":"committed"' "\"commitTimestamp\":\"$committed\""
+expect "the transaction must be known as committed" \
+    has_in_order '"status":"committed"' "\"commitTimestamp\":\"$committed\""
 
 title "Of two that write the same key the first to commit wins. The other learns where, and begins again"
 call POST /v1/txn
@@ -387,7 +395,8 @@ expect "the problem must be unsupported_for_family" problem unsupported_for_fami
 title "How did an answer come about?"
 call GET '/v1/kv/iso/tour/session?explain=true'
 expect_status 200
-expect "a linearizable read is the leader's" has_in_order '"level":"linearizable"' '"found":true' "\"version\":\"$mine\"" '"role":"leader"' '"stalenessMs":0'
+expect "a linearizable read is the leader's" \
+    has_in_order '"level":"linearizable"' '"found":true' "\"version\":\"$mine\"" '"role":"leader"' '"stalenessMs":0'
 expect "every replica must be named" has '"replicas":[{"node":'
 call PUT '/v1/kv/iso/tour/session?explain=true' -d 'mine again'
 expect_status 200
@@ -407,7 +416,9 @@ call DELETE /v1/kv/iso/tour/watched
 expect_status 204
 call GET "/v1/watch/iso?prefix=tour/&from=$cursor&wait=10s"
 expect_status 200
-expect "both must come, in order" has_in_order '"event":"put"' '"key":"tour/watched"' "\"version\":\"$watched\"" '"event":"delete"' "\"prev\":\"$watched\""
+expect "both must come, in order" \
+    has_in_order '"event":"put"' '"key":"tour/watched"' "\"version\":\"$watched\"" \
+    '"event":"delete"' "\"prev\":\"$watched\""
 
 title "The same as a stream of events"
 printf '$ curl -N '\''%s'\''\n' "$endpoint/v1/watch/iso?prefix=tour/&from=$cursor"
@@ -417,7 +428,8 @@ compact=$(curl -sS -N -m 10 "$endpoint/v1/watch/iso?prefix=tour/&from=$cursor" 2
         if [[ $line == *'"prev":'* ]]; then break; fi
     done) || true # curl is cut off in the middle
 printf '%.320s\n' "$compact"
-expect "both events must come" has_in_order 'event: put' "\"version\":\"$watched\"" 'id: ' 'event: delete' "\"prev\":\"$watched\""
+expect "both events must come" \
+    has_in_order 'event: put' "\"version\":\"$watched\"" 'id: ' 'event: delete' "\"prev\":\"$watched\""
 call GET "/v1/watch/iso?from=$cursor&wait=0s"
 expect_status 400
 expect "a cursor belongs to its prefix" problem invalid_request
@@ -441,11 +453,14 @@ call PUT "/v1/inventory/tour-apple" -H 'Content-Type: application/json' -d '{"av
 [ "$status" = 201 ] || expect_status 200
 call PUT "/v1/payments/accounts/tour-ada" -H 'Content-Type: application/json' -d '{"balance":"50.00"}'
 [ "$status" = 201 ] || expect_status 200
-call POST /v1/orders -H 'Content-Type: application/json' -d "{\"id\":\"$order\",\"customer\":\"Ada\",\"lines\":[{\"sku\":\"tour-apple\",\"quantity\":2}],\"payment\":{\"account\":\"tour-ada\"}}"
+payment='"payment":{"account":"tour-ada"}'
+call POST /v1/orders -H 'Content-Type: application/json' \
+    -d "{\"id\":\"$order\",\"customer\":\"Ada\",\"lines\":[{\"sku\":\"tour-apple\",\"quantity\":2}],$payment}"
 expect_status 202
 call GET "/v1/orders/$order?wait=30s"
 expect_status 200
-expect "it must be completed, with its amount" has_in_order "\"id\":\"$order\"" '"status":"completed"' '"amount":"19.80"'
+expect "it must be completed, with its amount" \
+    has_in_order "\"id\":\"$order\"" '"status":"completed"' '"amount":"19.80"'
 call GET "/v1/shipments/$order"
 expect_status 200
 expect "it must be shipped" has_in_order '"status":"created"'
@@ -453,17 +468,22 @@ call GET /v1/payments/accounts/tour-ada
 expect "it must be paid" has_in_order '"balance":"30.20"'
 call GET "/v1/sagas/$order"
 expect_status 200
-expect "its saga must be completed" has_in_order '"definition":"process_order"' '"status":"completed"' '"pastPivot":true'
+expect "its saga must be completed" \
+    has_in_order '"definition":"process_order"' '"status":"completed"' '"pastPivot":true'
 call GET "/v1/sagas/$order/history"
 expect_status 200
-expect "the history must tell everything" has_in_order '"sequence":0,"event":"started"' '"event":"stepScheduled"' '"event":"stepCompleted"' '"event":"pivotPassed"' '"event":"ended"' '"complete":true'
+expect "the history must tell everything" \
+    has_in_order '"sequence":0,"event":"started"' '"event":"stepScheduled"' '"event":"stepCompleted"' \
+    '"event":"pivotPassed"' '"event":"ended"' '"complete":true'
 call GET "/v1/sagas/$order/events" -H 'Last-Event-ID: 0'
 expect_status 200
-expect "the stream must begin behind the first and end with the saga" has_in_order 'id:1event:stepScheduled' 'event:ended'
+expect "the stream must begin behind the first and end with the saga" \
+    has_in_order 'id:1event:stepScheduled' 'event:ended'
 call POST "/v1/sagas/$order/cancel" -H 'Content-Type: application/json' -d '{"reason":"too late"}'
 expect_status 409
 expect "the problem must be saga_past_pivot" problem saga_past_pivot
-call POST /v1/orders -H 'Content-Type: application/json' -d "{\"id\":\"$order-dear\",\"customer\":\"Ada\",\"lines\":[{\"sku\":\"tour-apple\",\"quantity\":20}],\"payment\":{\"account\":\"tour-ada\"}}"
+call POST /v1/orders -H 'Content-Type: application/json' \
+    -d "{\"id\":\"$order-dear\",\"customer\":\"Ada\",\"lines\":[{\"sku\":\"tour-apple\",\"quantity\":20}],$payment}"
 expect_status 202
 call GET "/v1/orders/$order-dear?wait=30s"
 expect "what cannot be paid must be undone" has_in_order '"status":"compensated"'
@@ -475,7 +495,8 @@ expect "the problem must be shipment_not_found" problem shipment_not_found
 
 title "Sagas: a definition that cannot be used is told everything that is wrong with it"
 call PUT /v1/saga-definitions/tour/1 -H 'Content-Type: application/json' -d '{"steps":[
-    {"name":"a b","service":"nobody","action":"do"},{"name":"two","service":"nobody","action":"do","kind":"pivot","input":"$.steps.three"}]}'
+    {"name":"a b","service":"nobody","action":"do"},
+    {"name":"two","service":"nobody","action":"do","kind":"pivot","input":"$.steps.three"}]}'
 expect_status 400
 expect "the problem must be invalid_request" problem invalid_request
 expect "all problems must be named" has_in_order 'nocompensation' 'isnotanearlierstep'
@@ -494,7 +515,8 @@ expect "the problem must be saga_definition_not_found" problem saga_definition_n
 title "Who leads the range, and may it be led there? Asking for what is so already changes nothing"
 call GET "/v1/ranges/$range"
 expect_status 200
-expect "the range must name leader, epoch and the positions of its replicas" has_in_order "\"leader\":\"$leader\"" '"epoch":' '"replicas":[' '"lsn":' '"applied":' '"lag":'
+expect "the range must name leader, epoch and the positions of its replicas" \
+    has_in_order "\"leader\":\"$leader\"" '"epoch":' '"replicas":[' '"lsn":' '"applied":' '"lag":'
 call POST "/v1/ranges/$range/transfer-leader" -H 'Content-Type: application/json' -d "{\"node\":\"$leader\"}"
 expect_status 202
 call POST "/v1/ranges/$range/transfer-leader" -H 'Content-Type: application/json' -d '{"node":"no-such-node"}'
@@ -508,7 +530,8 @@ region=$(member name)
 nodes=$(occurrences '"virtualNodes":')
 expect "there must be nodes" [ "$nodes" -gt 0 ]
 equal=$(occurrences '"weight":1,')
-call POST /v1/ring/plan -H 'Content-Type: application/json' -d "{\"add\":[{\"name\":\"tour-node\",\"region\":\"$region\",\"weight\":1}]}"
+call POST /v1/ring/plan -H 'Content-Type: application/json' \
+    -d "{\"add\":[{\"name\":\"tour-node\",\"region\":\"$region\",\"weight\":1}]}"
 expect_status 200
 flows=$(occurrences '"from":"[^"]*","to":"[^"]*","fraction":')
 to_new=$(occurrences '"from":"[^"]*","to":"tour-node","fraction":')
@@ -519,7 +542,8 @@ if [ "$equal" = "$nodes" ]; then
     moved=${BASH_REMATCH[1]}0000
     moved=$((10#${moved:0:4}))
     expected=$((10000 / (nodes + 1)))
-    expect "about 1/$((nodes + 1)) of the keys must move, not $moved of 10000" [ "$((moved > expected ? moved - expected : expected - moved))" -le 300 ]
+    expect "about 1/$((nodes + 1)) of the keys must move, not $moved of 10000" \
+        [ "$((moved > expected ? moved - expected : expected - moved))" -le 300 ]
 fi
 
 title "Eventual keyspaces: two that did not see each other write the same key, and both values stand"
@@ -553,7 +577,8 @@ expect_status 200
 expect "each replica's clock must be there" has '"clock":"{'
 call GET '/v1/conflicts?keyspace=tour-carts'
 expect_status 200
-expect "what the writer decided is listed, with what lost" has_in_order '"resolvedBy":"writer"' '"losers":[' '"value":"milk"'
+expect "what the writer decided is listed, with what lost" \
+    has_in_order '"resolvedBy":"writer"' '"losers":[' '"value":"milk"'
 call POST "/v1/conflicts/$(member id)/resolve" -H "$json" -d '{"accept":true}'
 expect_status 200
 expect "and not any more when somebody has looked at it" has '"dismissed":true'

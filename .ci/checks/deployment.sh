@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# deployment.sh systemd|compose|kubernetes: the program that reads that file of deploy/ accepts it. No node runs: test/Delivery does that.
+# deployment.sh systemd|compose|kubernetes: the program that reads that file of deploy/ accepts it. No node runs:
+# test/Delivery does that.
 # Exit code 77: the program is missing, and cannot be installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../deploy"
@@ -29,23 +30,32 @@ ask_api_server() {
     openssl genrsa -out "$scratch/accounts.key" 2>/dev/null
     echo "$token,check,check,system:masters" >"$scratch/tokens"
     etcd --data-dir "$scratch/etcd" >"$scratch/etcd.log" 2>&1 &
-    kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 192.0.2.1 --service-cluster-ip-range 10.96.0.0/24 \
-        --cert-dir "$scratch" --token-auth-file "$scratch/tokens" --service-account-issuer check \
-        --service-account-key-file "$scratch/accounts.key" --service-account-signing-key-file "$scratch/accounts.key" >"$scratch/api.log" 2>&1 &
-    local kubectl=(kubectl --kubeconfig /dev/null --cache-dir "$scratch/cache" --server https://127.0.0.1:6443 --insecure-skip-tls-verify --token "$token")
+    kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 192.0.2.1 \
+        --service-cluster-ip-range 10.96.0.0/24 --cert-dir "$scratch" --token-auth-file "$scratch/tokens" \
+        --service-account-issuer check --service-account-key-file "$scratch/accounts.key" \
+        --service-account-signing-key-file "$scratch/accounts.key" >"$scratch/api.log" 2>&1 &
+    local kubectl=(kubectl --kubeconfig /dev/null --cache-dir "$scratch/cache" --server https://127.0.0.1:6443
+        --insecure-skip-tls-verify --token "$token")
     until "${kubectl[@]}" get --raw /readyz >/dev/null 2>&1; do
-        if [ "$SECONDS" -gt 180 ] || ! kill -0 $!; then tail "$scratch"/*.log; echo "the API server did not start"; exit 1; fi
+        if [ "$SECONDS" -gt 180 ] || ! kill -0 $!; then
+            tail "$scratch"/*.log
+            echo "the API server did not start"
+            exit 1
+        fi
         sleep 1
     done
     "${kubectl[@]}" create namespace check
     "${kubectl[@]}" label namespace check pod-security.kubernetes.io/warn=restricted
-    "${kubectl[@]}" create --namespace check --validate=strict --warnings-as-errors -f kubernetes/init.yaml -f kubernetes/graindb.yaml
+    "${kubectl[@]}" create --namespace check --validate=strict --warnings-as-errors \
+        -f kubernetes/init.yaml -f kubernetes/graindb.yaml
 }
 
 case ${1:-} in
     systemd)
         command -v systemd-analyze >/dev/null || { echo "no systemd-analyze"; exit 77; }
-        sed 's|^ExecStart=/opt/graindb/graindb |ExecStart=/bin/true |' systemd/graindb.service >"$scratch/graindb.service" # the program is not installed here
+        # The program is not installed here.
+        sed 's|^ExecStart=/opt/graindb/graindb |ExecStart=/bin/true |' systemd/graindb.service \
+            >"$scratch/graindb.service"
         silent systemd-analyze verify "$scratch/graindb.service"
         ;;
     compose)
@@ -54,7 +64,8 @@ case ${1:-} in
         ;;
     kubernetes)
         apart=(unshare --map-root-user --net --pid --fork --kill-child)
-        { type ip openssl && "${apart[@]}" true; } >/dev/null 2>&1 || { echo "needs ip, openssl and the right to make namespaces"; exit 77; }
+        { type ip openssl && "${apart[@]}" true; } >/dev/null 2>&1 ||
+            { echo "needs ip, openssl and the right to make namespaces"; exit 77; }
         need "kube-apiserver kubectl etcd" kubernetes-server kubernetes-client etcd
         "${apart[@]}" bash -c "$(declare -f ask_api_server); ask_api_server \"\$1\"" - "$scratch"
         ;;

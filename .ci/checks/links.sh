@@ -5,7 +5,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 # The anchors that GitHub gives to the headings of a document: lower case, without punctuation, hyphens for spaces.
 anchors() {
-    awk '/^```/ { fenced = !fenced } !fenced && /^#+ / { sub(/^#+ /, ""); print tolower($0) }' "$1" | sed 's/[^a-z0-9 _-]//g; s/ /-/g'
+    awk '/^```/ { fenced = !fenced } !fenced && /^#+ / { sub(/^#+ /, ""); print tolower($0) }' "$1" |
+        sed 's/[^a-z0-9 _-]//g; s/ /-/g'
 }
 
 wrong=0 count=0
@@ -24,7 +25,8 @@ while IFS= read -r document; do
             [ -z "${target%%#*}" ] || file=${document%/*}/${target%%#*}
             if [ ! -e "$file" ]; then
                 complain "$document: $target does not exist"
-            elif [[ $target == *.md#* || $target == '#'* ]] && ! grep -qxF -- "${target#*#}" <<<"$(anchors "$file")"; then
+            elif [[ $target == *.md#* || $target == '#'* ]] &&
+                ! grep -qxF -- "${target#*#}" <<<"$(anchors "$file")"; then
                 complain "$document: $target: there is no such heading"
             fi
         done

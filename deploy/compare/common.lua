@@ -1,5 +1,6 @@
--- Shared by graindb.lua and etcd.lua for wrk. From the environment: WORK, what to do; KEYS, how many keys there are (0: one key only);
--- CHECK=1 looks into every answer, which costs the client too much to measure with. The last line that wrk prints is the result.
+-- Shared by graindb.lua and etcd.lua for wrk. From the environment: WORK, what to do; KEYS, how many keys there are (0:
+-- one key only); CHECK=1 looks into every answer, which costs the client too much to measure with. The last line that
+-- wrk prints is the result.
 
 local alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
@@ -33,12 +34,16 @@ end
 
 function init() math.randomseed(thread_number * 7919 + os.time()) end
 
--- wrk itself counts answers from 400 as errors. This counts those without the text, or of another length, than the work must find.
+-- wrk itself counts answers from 400 as errors. This counts those without the text, or of another length, than the work
+-- must find.
 wrong = 0
 function check_for(expected)
   if os.getenv('CHECK') ~= '1' then return nil end
   return function(status, headers, body)
-    if type(expected) == 'number' and #body ~= expected or type(expected) == 'string' and not body:find(expected, 1, true) then wrong = wrong + 1 end
+    if type(expected) == 'number' and #body ~= expected
+      or type(expected) == 'string' and not body:find(expected, 1, true) then
+      wrong = wrong + 1
+    end
   end
 end
 
@@ -46,5 +51,6 @@ function done(summary, latency, requests)
   local e, wrong = summary.errors, 0
   for _, thread in ipairs(threads) do wrong = wrong + thread:get('wrong') end
   io.write(string.format('rate=%.0f p50=%.3f p99=%.3f errors=%d\n', summary.requests / (summary.duration / 1e6),
-    latency:percentile(50) / 1e3, latency:percentile(99) / 1e3, e.connect + e.read + e.write + e.status + e.timeout + wrong))
+    latency:percentile(50) / 1e3, latency:percentile(99) / 1e3,
+    e.connect + e.read + e.write + e.status + e.timeout + wrong))
 end

@@ -13,16 +13,18 @@ local filled = tonumber(os.getenv('FROM') or 0)
 
 local requests = {
   put = function() return post('/v3/kv/put', put(base64(random_key()))) end,
-  get = function() return post('/v3/kv/range', '{"key":"' .. base64(random_key()) .. '"}') end, -- linearizable is the default
+  -- linearizable is the default
+  get = function() return post('/v3/kv/range', '{"key":"' .. base64(random_key()) .. '"}') end,
   -- A condition that holds: the value is what every write writes.
   conditional = function()
     local name = base64(random_key())
-    return post('/v3/kv/txn', '{"compare":[{"result":"EQUAL","target":"VALUE","key":"' .. name .. '","value":"' .. encoded
-      .. '"}],"success":[{"requestPut":' .. put(name) .. '}]}')
+    return post('/v3/kv/txn', '{"compare":[{"result":"EQUAL","target":"VALUE","key":"' .. name
+      .. '","value":"' .. encoded .. '"}],"success":[{"requestPut":' .. put(name) .. '}]}')
   end,
   scan = function()
     local first = math.random(0, keys - 102)
-    return post('/v3/kv/range', '{"key":"' .. base64(key(first)) .. '","range_end":"' .. base64(key(first + 100)) .. '","limit":100}')
+    return post('/v3/kv/range', '{"key":"' .. base64(key(first))
+      .. '","range_end":"' .. base64(key(first + 100)) .. '","limit":100}')
   end,
   fill = function()
     local puts = {}
@@ -33,4 +35,5 @@ local requests = {
 }
 
 request = requests[work]
-response = check_for(({ get = encoded, conditional = '"succeeded":true', scan = '"count":"100"' })[work] or '"revision"')
+response = check_for(
+  ({ get = encoded, conditional = '"succeeded":true', scan = '"count":"100"' })[work] or '"revision"')

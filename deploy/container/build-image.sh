@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# build-image.sh ARCHIVE: builds the image graindb:latest from Debian's packages, as a file for `docker load` or `podman load`.
-# It needs mmdebstrap and the .NET SDK, but no container engine and no image registry. The image is for this machine's processor.
+# build-image.sh ARCHIVE: builds the image graindb:latest from Debian's packages, as a file for `docker load` or
+# `podman load`. It needs mmdebstrap and the .NET SDK, but no container engine and no image registry. The image is for
+# this machine's processor.
 #   PROGRAM=DIRECTORY   takes a program that was published with its runtime, and does not publish one
-#   BASE=FILE           keeps the Debian base in that file, and uses it again when it is there. Delete it to get Debian's updates
+#   BASE=FILE           keeps the Debian base in that file, and uses it again when it is there. Delete it to get
+#                       Debian's updates
 #   MIRROR=…            where the packages come from, in a form that mmdebstrap takes
 set -euo pipefail
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -14,7 +16,8 @@ fail() { echo "build-image: $*" >&2; exit 2; }
 if [ $# != 1 ] || [[ $1 == -* ]]; then sed -n '2,/^set /s/^# //p' "${BASH_SOURCE[0]}" >&2; exit 2; fi
 archive=$1
 [ -d "$(dirname "$archive")" ] || fail "there is no directory $(dirname "$archive")"
-[ -z "${PROGRAM:-}" ] || [ -f "$PROGRAM/libcoreclr.so" ] || fail "$PROGRAM has no program that was published with --self-contained"
+[ -z "${PROGRAM:-}" ] || [ -f "$PROGRAM/libcoreclr.so" ] ||
+    fail "$PROGRAM has no program that was published with --self-contained"
 case $(uname -m) in
     x86_64) runtime=linux-x64 architecture=amd64 ;;
     aarch64) runtime=linux-arm64 architecture=arm64 ;;
@@ -30,33 +33,39 @@ trap 'exit 130' INT TERM
 base=${BASE:-$scratch/debian.tar}
 if [ ! -f "$base" ]; then
     command -v mmdebstrap >/dev/null || fail "mmdebstrap is missing; Debian and Ubuntu have a package of that name"
+    account="echo 'graindb:x:$user:$user::/var/lib/graindb:/usr/sbin/nologin' >>\"\$1/etc/passwd\""
     # shellcheck disable=SC2016 # mmdebstrap gives its hooks the root as $1
     mmdebstrap --variant=essential --include=libstdc++6,libssl3t64,ca-certificates,curl --skip=output/dev \
-        --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/info/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
+        --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/info/*' \
+        --dpkgopt='path-exclude=/usr/share/locale/*' \
         --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-include=/usr/share/doc/*/copyright' \
-        --customize-hook="echo 'graindb:x:$user:$user::/var/lib/graindb:/usr/sbin/nologin' >>\"\$1/etc/passwd\" && echo 'graindb:x:$user:' >>\"\$1/etc/group\"" \
+        --customize-hook="$account && echo 'graindb:x:$user:' >>\"\$1/etc/group\"" \
         --customize-hook='for file in hostname resolv.conf; do : >"$1/etc/$file"; done' \
         --customize-hook='find "$1" -xdev -type f -perm /6000 -exec chmod ug-s {} +' \
         "$suite" "$scratch/made.tar" ${MIRROR:+"$MIRROR"}
     mv "$scratch/made.tar" "$base"
 fi
 
-# ---- the second layer: the program, which belongs to root, and two directories of the user. A new volume there gets their owner.
+# ---- the second layer: the program, which belongs to root, and two directories of the user. A new volume there gets
+# their owner.
 
 files=$scratch/files
 mkdir -p "$files"/{dev,opt,usr/local/bin,etc/graindb,var/lib/graindb}
 if [ -n "${PROGRAM:-}" ]; then
     cp -r "$PROGRAM/." "$files/opt/graindb"
 else
-    dotnet publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained -p:NuGetLockFilePath=obj/native.lock.json -o "$files/opt/graindb"
+    dotnet publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained \
+        -p:NuGetLockFilePath=obj/native.lock.json -o "$files/opt/graindb"
 fi
 ln -s /opt/graindb/graindb "$files/usr/local/bin/graindb"
 chmod -R u=rwX,go=rX "$files"
 chmod 700 "$files/etc/graindb" "$files/var/lib/graindb"
 
 mkdir "$scratch/image"
-tar -C "$files" -cf "$scratch/image/program.tar" --sort=name --numeric-owner --owner=0 --group=0 dev opt usr/local/bin/graindb
-tar -C "$files" -rf "$scratch/image/program.tar" --numeric-owner --owner="$user" --group="$user" etc/graindb var/lib/graindb
+tar -C "$files" -cf "$scratch/image/program.tar" --sort=name --numeric-owner --owner=0 --group=0 \
+    dev opt usr/local/bin/graindb
+tar -C "$files" -rf "$scratch/image/program.tar" --numeric-owner --owner="$user" --group="$user" \
+    etc/graindb var/lib/graindb
 cp "$base" "$scratch/image/base.tar"
 
 # ---- the archive, in the form that `docker save` writes
@@ -81,6 +90,8 @@ cat >"$scratch/image/config.json" <<JSON
 JSON
 config=$(digest config.json).json
 mv "$scratch/image/config.json" "$scratch/image/$config"
-echo "[{\"Config\": \"$config\", \"RepoTags\": [\"graindb:latest\"], \"Layers\": [\"base.tar\", \"program.tar\"]}]" >"$scratch/image/manifest.json"
-tar -C "$scratch/image" -cf "$archive" --numeric-owner --owner=0 --group=0 manifest.json "$config" base.tar program.tar
+echo "[{\"Config\": \"$config\", \"RepoTags\": [\"graindb:latest\"], \"Layers\": [\"base.tar\", \"program.tar\"]}]" \
+    >"$scratch/image/manifest.json"
+tar -C "$scratch/image" -cf "$archive" --numeric-owner --owner=0 --group=0 \
+    manifest.json "$config" base.tar program.tar
 echo "$archive has graindb:latest, $(du -m --apparent-size "$archive" | cut -f 1) MB"

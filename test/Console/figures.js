@@ -1,4 +1,5 @@
-// Measures what an open overview costs, and how fast large data appears. It asserts nothing, and needs Linux and a quiet machine.
+// Measures what an open overview costs, and how fast large data appears. It asserts nothing, and needs Linux and a
+// quiet machine.
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { Tab } from './support/browser.js';
@@ -12,8 +13,10 @@ const BATCH_KEYS = 1000;
 const FOLDERS = 10;
 
 /** The fields utime and stime of proc_pid_stat(5), in hundredths of a second. */
-const ticks = () => Object.values(cluster.nodes)
-    .flatMap(node => readFileSync(`/proc/${node.process.pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13)).reduce((sum, field) => sum + Number(field), 0);
+const ticks = () =>
+    Object.values(cluster.nodes)
+        .flatMap(node => readFileSync(`/proc/${node.process.pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13))
+        .reduce((sum, field) => sum + Number(field), 0);
 
 async function percentOfCore() {
     const before = ticks();
@@ -28,7 +31,10 @@ async function measureOverview() {
     const open = await percentOfCore();
     for (const tab of tabs) await tab.page.close();
     const closed = await percentOfCore();
-    console.log(`all nodes, % of a core: ${open.toFixed(1)} with ${OPEN_PAGES} overviews, ${closed.toFixed(1)} with none, ${((open - closed) / OPEN_PAGES).toFixed(2)} for each`);
+    console.log(
+        `all nodes, % of a core: ${open.toFixed(1)} with ${OPEN_PAGES} overviews, ` +
+            `${closed.toFixed(1)} with none, ${((open - closed) / OPEN_PAGES).toFixed(2)} for each`,
+    );
 }
 
 async function measureKeys(...places) {
@@ -37,7 +43,12 @@ async function measureKeys(...places) {
     for (const parameters of places) {
         const started = Date.now();
         await tab.visit('keys', parameters);
-        console.log(`${Date.now() - started} ms`, parameters, `${await tab.card('Browse').getByRole('listitem').count()} entries`, ...tab.complaints);
+        console.log(
+            `${Date.now() - started} ms`,
+            parameters,
+            `${await tab.card('Browse').getByRole('listitem').count()} entries`,
+            ...tab.complaints,
+        );
     }
     await tab.page.close();
 }
@@ -51,7 +62,10 @@ try {
         const keyspace = `million-by-${partitioning}`;
         await cluster.call('PUT', `/v1/keyspaces/${keyspace}`, { partitioning, partitions: 1, replicationFactor: 1 });
         for (let first = 0; first < KEYS; first += BATCH_KEYS) {
-            await cluster.putMany(keyspace, Array.from({ length: BATCH_KEYS }, (_, index) => `folder${index % FOLDERS}/${first + index}`));
+            await cluster.putMany(
+                keyspace,
+                Array.from({ length: BATCH_KEYS }, (_, index) => `folder${index % FOLDERS}/${first + index}`),
+            );
         }
         await measureKeys({ keyspace }, { keyspace, prefix: 'folder7/' }, { keyspace, prefix: 'folder7/77777' });
     }

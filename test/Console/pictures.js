@@ -1,4 +1,5 @@
-// Takes pictures of every page of a cluster that has data, load, a dead node and a stuck saga. Then of three regions, as they fail.
+// Takes pictures of every page of a cluster that has data, load, a dead node and a stuck saga. Then of three regions,
+// as they fail.
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +18,11 @@ async function shoot(tab, name) {
         await tab.resize(width);
         for (const colorScheme of ['dark', 'light']) {
             await tab.page.emulateMedia({ colorScheme });
-            await tab.page.screenshot({ path: join(ARTIFACTS, `${name}-${width}-${colorScheme}.png`), fullPage: true, caret: 'initial' });
+            await tab.page.screenshot({
+                path: join(ARTIFACTS, `${name}-${width}-${colorScheme}.png`),
+                fullPage: true,
+                caret: 'initial',
+            });
         }
     }
 }
@@ -28,7 +33,8 @@ async function load() {
     const progress = () => (Date.now() - started) / 1000 / LOAD_SECONDS;
     for (let round = 0; progress() < 1; round++) {
         await cluster.put('default', `visit/${round % 50}`, '1');
-        for (const key of ['customers/ada', ...Array(progress() < 0.5 ? 0 : 6).fill('prices/apple')]) await (await cluster.read('shop', key)).text();
+        for (const key of ['customers/ada', ...Array(progress() < 0.5 ? 0 : 6).fill('prices/apple')])
+            await (await cluster.read('shop', key)).text();
         await setTimeout(LOAD_PAUSE_MILLISECONDS);
     }
 }
@@ -52,14 +58,23 @@ async function oneRegion() {
     await tab.sees('node3 is down');
     await shoot(tab, 'overview');
     for (const [name, ...place] of [
-        ['ranges', 'ranges'], ['range', 'ranges', { id: 7 }], ['ring', 'ring', { key: 'x' }],
-        ['keys', 'keys', { keyspace: 'shop', prefix: 'prices/', key: 'prices/apple' }], ['siblings', 'keys', { keyspace: 'carts', key: 'ada' }],
-        ['sagas', 'sagas'], ['saga', 'sagas', { id: 'trip-4711' }], ['order', 'sagas', { id: 'o-2' }], ['one-region', 'regions'],
+        ['ranges', 'ranges'],
+        ['range', 'ranges', { id: 7 }],
+        ['ring', 'ring', { key: 'x' }],
+        ['keys', 'keys', { keyspace: 'shop', prefix: 'prices/', key: 'prices/apple' }],
+        ['siblings', 'keys', { keyspace: 'carts', key: 'ada' }],
+        ['sagas', 'sagas'],
+        ['saga', 'sagas', { id: 'trip-4711' }],
+        ['order', 'sagas', { id: 'o-2' }],
+        ['one-region', 'regions'],
     ]) {
         await tab.visit(...place);
         await shoot(tab, name);
     }
-    assert.deepEqual(tab.complaints.filter(line => !/status of 50[34]/.test(line)), []);
+    assert.deepEqual(
+        tab.complaints.filter(line => !/status of 50[34]/.test(line)),
+        [],
+    );
     copyFileSync(join(ARTIFACTS, 'overview-1600-light.png'), join(ROOT, 'docs/console.png'));
 }
 
@@ -91,8 +106,12 @@ async function threeRegions() {
     await tab.sees('reaches no other region');
     await visit('regions-cut-off-overview', 'overview');
     await visit('regions-cut-off', 'regions');
-    assert.deepEqual(tab.complaints.filter(line => !/status of 50[34]/.test(line)), []);
+    assert.deepEqual(
+        tab.complaints.filter(line => !/status of 50[34]/.test(line)),
+        [],
+    );
 }
 
-for (const shootAll of [oneRegion, threeRegions].filter(({ name }) => name.match(process.env.CONSOLE_PICTURES ?? ''))) await shootAll().finally(stop);
+for (const shootAll of [oneRegion, threeRegions].filter(({ name }) => name.match(process.env.CONSOLE_PICTURES ?? '')))
+    await shootAll().finally(stop);
 console.log(`The pictures are in ${ARTIFACTS}.`);

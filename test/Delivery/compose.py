@@ -22,8 +22,17 @@ class Compose:
 
     def _start(self, name):
         service = self._services[name]
-        mounts = [(self._engine.volume(volume), target, flags == ['ro']) for volume, target, *flags in (entry.split(':') for entry in service['volumes'])]
-        return self._engine.start(name, entrypoint=service.get('entrypoint'), arguments=service['command'], environment=service.get('environment'), mounts=mounts)
+        mounts = [
+            (self._engine.volume(volume), target, flags == ['ro'])
+            for volume, target, *flags in (entry.split(':') for entry in service['volumes'])
+        ]
+        return self._engine.start(
+            name,
+            entrypoint=service.get('entrypoint'),
+            arguments=service['command'],
+            environment=service.get('environment'),
+            mounts=mounts,
+        )
 
     def start_all(self):
         self._create_volumes()

@@ -26,7 +26,13 @@ def expect(what, wanted, found):
 
 
 def run(*command):
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=HANGING_SECONDS)
+    done = subprocess.run(
+        [str(word) for word in command],
+        capture_output=True,
+        text=True,
+        stdin=subprocess.DEVNULL,
+        timeout=HANGING_SECONDS,
+    )
     if done.returncode != 0:
         raise Failure(f'{command[0]} ended with exit code {done.returncode}: {done.stderr or done.stdout}')
     return done.stdout
@@ -37,7 +43,7 @@ class Image:
         self.root = root
         root.mkdir()
         with tarfile.open(archive) as files:
-            manifest, = json.load(files.extractfile('manifest.json'))
+            (manifest,) = json.load(files.extractfile('manifest.json'))
             description = json.load(files.extractfile(manifest['Config']))
             for name, digest in zip(manifest['Layers'], description['rootfs']['diff_ids'], strict=True):
                 layer = files.extractfile(name).read()
@@ -116,13 +122,37 @@ class Container:
         self._log = engine.directory / f'{name}-{address}.log'
         uid, gid = user.split(':')
         self._as_user = [
-            '/usr/bin/setpriv', f'--reuid={uid}', f'--regid={gid}', '--clear-groups', '--bounding-set=-all', '--no-new-privs',
-            '/usr/bin/env', '-i', '-C', engine.image.config['WorkingDir'], *(f'{key}={value}' for key, value in environment.items())]
+            '/usr/bin/setpriv',
+            f'--reuid={uid}',
+            f'--regid={gid}',
+            '--clear-groups',
+            '--bounding-set=-all',
+            '--no-new-privs',
+            '/usr/bin/env',
+            '-i',
+            '-C',
+            engine.image.config['WorkingDir'],
+            *(f'{key}={value}' for key, value in environment.items()),
+        ]
 
     def start(self, command, mounts):
         link, root = self._link, self._engine.image.root
         run('ip', 'netns', 'add', link)
-        run('ip', 'link', 'add', link, 'master', self._engine.bridge, 'up', 'type', 'veth', 'peer', 'eth0', 'netns', link)
+        run(
+            'ip',
+            'link',
+            'add',
+            link,
+            'master',
+            self._engine.bridge,
+            'up',
+            'type',
+            'veth',
+            'peer',
+            'eth0',
+            'netns',
+            link,
+        )
         for _, target, _ in mounts:
             (root / target.lstrip('/')).mkdir(parents=True, exist_ok=True)
         steps = [
@@ -137,13 +167,34 @@ class Container:
             ['mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', root / 'dev'],
             *(['cp', '-a', f'/dev/{device}', root / 'dev'] for device in ('null', 'zero', 'random', 'urandom')),
             ['mount', '--bind', '-o', 'ro', self._engine.hosts, root / 'etc/hosts'],
-            *(['mount', '--bind', '-o', 'ro' if read_only else 'rw', directory, f'{root}{target}'] for directory, target, read_only in mounts),
-            ['exec', 'chroot', root, *self._as_user, *command]]
+            *(
+                ['mount', '--bind', '-o', 'ro' if read_only else 'rw', directory, f'{root}{target}']
+                for directory, target, read_only in mounts
+            ),
+            ['exec', 'chroot', root, *self._as_user, *command],
+        ]
         script = '\n'.join(shlex.join(map(str, step)) for step in steps)
         with self._log.open('w') as log:
             self._process = subprocess.Popen(
-                ['ip', 'netns', 'exec', link, 'unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', 'sh', '-ec', script],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [
+                    'ip',
+                    'netns',
+                    'exec',
+                    link,
+                    'unshare',
+                    '--mount',
+                    '--uts',
+                    '--pid',
+                    '--fork',
+                    '--kill-child',
+                    'sh',
+                    '-ec',
+                    script,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
 
     @property
     def log(self):
@@ -158,7 +209,19 @@ class Container:
         return self._process.poll() is None
 
     def exec(self, *command):
-        return run('nsenter', '--target', self.pid, '--mount', '--net', '--pid', '--uts', '--root', '--wd', *self._as_user, *command)
+        return run(
+            'nsenter',
+            '--target',
+            self.pid,
+            '--mount',
+            '--net',
+            '--pid',
+            '--uts',
+            '--root',
+            '--wd',
+            *self._as_user,
+            *command,
+        )
 
     def until(self, what, condition):
         deadline = time.monotonic() + HANGING_SECONDS
@@ -189,7 +252,21 @@ class Container:
         self.wait()
 
     def ask(self, url, *options):
-        """Sends it a request from outside, whatever host the URL names. Returns status and body; status 0 is no answer."""
-        command = ['curl', '--silent', '--noproxy', '*', '--max-time', '30', '--connect-to', f'::{self.address}:', '--write-out', '%{http_code}']
+        """Sends it a request from outside, whatever host the URL names.
+
+        Returns status and body; status 0 is no answer.
+        """
+        command = [
+            'curl',
+            '--silent',
+            '--noproxy',
+            '*',
+            '--max-time',
+            '30',
+            '--connect-to',
+            f'::{self.address}:',
+            '--write-out',
+            '%{http_code}',
+        ]
         answer = subprocess.run([*command, *options, url], capture_output=True, text=True).stdout
         return int(answer[-3:]), answer[:-3]

@@ -11,7 +11,10 @@ NAMESPACE = 'shop'
 
 
 def objects(file):
-    return {(entry['kind'], entry['metadata']['name']): entry for entry in yaml.safe_load_all((DEPLOY / 'kubernetes' / file).read_text())}
+    return {
+        (entry['kind'], entry['metadata']['name']): entry
+        for entry in yaml.safe_load_all((DEPLOY / 'kubernetes' / file).read_text())
+    }
 
 
 class Kubernetes:
@@ -19,14 +22,17 @@ class Kubernetes:
         self._engine = engine
         self._objects = objects('graindb.yaml')
         self._set = self._objects['StatefulSet', 'graindb']['spec']
-        self._container, = self._set['template']['spec']['containers']
+        (self._container,) = self._set['template']['spec']['containers']
         self.token_file = engine.volume('graindb-join') / 'join.token'
 
     def _start(self, name, pod, claims=(), names=(), service_links=None):
-        container, = pod['containers']
+        (container,) = pod['containers']
         security = pod['securityContext']
         fields = {'metadata.name': name, 'metadata.namespace': NAMESPACE}
-        environment = {entry['name']: entry.get('value') or fields[entry['valueFrom']['fieldRef']['fieldPath']] for entry in container.get('env', [])}
+        environment = {
+            entry['name']: entry.get('value') or fields[entry['valueFrom']['fieldRef']['fieldPath']]
+            for entry in container.get('env', [])
+        }
         if pod['enableServiceLinks']:
             environment |= service_links or {}
 
@@ -37,12 +43,22 @@ class Kubernetes:
             elif 'secret' in volume:
                 volumes[volume['name']] = self._engine.volume(volume['secret']['secretName'])
             else:
-                volumes[volume['name']] = self._engine.volume(f'{name}-{len(self._engine.containers)}', (0, security['fsGroup']), 0o2777)
+                volumes[volume['name']] = self._engine.volume(
+                    f'{name}-{len(self._engine.containers)}', (0, security['fsGroup']), 0o2777
+                )
 
         return self._engine.start(
-            name, entrypoint=container.get('command'), arguments=[re.sub(r'\$\((\w+)\)', lambda found: environment[found[1]], word) for word in container['args']],
-            environment=environment, names=names, user=f'{security["runAsUser"]}:{security["runAsGroup"]}',
-            mounts=[(volumes[mount['name']], mount['mountPath'], mount.get('readOnly', False)) for mount in container['volumeMounts']])
+            name,
+            entrypoint=container.get('command'),
+            arguments=[re.sub(r'\$\((\w+)\)', lambda found: environment[found[1]], word) for word in container['args']],
+            environment=environment,
+            names=names,
+            user=f'{security["runAsUser"]}:{security["runAsGroup"]}',
+            mounts=[
+                (volumes[mount['name']], mount['mountPath'], mount.get('readOnly', False))
+                for mount in container['volumeMounts']
+            ],
+        )
 
     def _disk(self, claim, security):
         """A new file system after fsGroup: it belongs to root, and is not empty."""
@@ -52,21 +68,37 @@ class Kubernetes:
 
     def init(self, service_exists=False):
         pod = objects('init.yaml')['Job', 'graindb-init']['spec']['template']['spec']
-        return self._start('graindb-init', pod, service_links={'GRAINDB_SERVICE_HOST': '10.96.0.7'} if service_exists else None).wait()
+        return self._start(
+            'graindb-init', pod, service_links={'GRAINDB_SERVICE_HOST': '10.96.0.7'} if service_exists else None
+        ).wait()
 
     def start_all(self):
         service = self._set['serviceName']
         # The pods of this rehearsal start together, and their names resolve at once.
-        expect('what the manifests ask of Kubernetes', ('Parallel', True), (self._set['podManagementPolicy'], self._objects['Service', service]['spec']['publishNotReadyAddresses']))
+        expect(
+            'what the manifests ask of Kubernetes',
+            ('Parallel', True),
+            (self._set['podManagementPolicy'], self._objects['Service', service]['spec']['publishNotReadyAddresses']),
+        )
         claims = [claim['metadata']['name'] for claim in self._set['volumeClaimTemplates']]
         return [
-            self._start(pod, self._set['template']['spec'], claims, [f'{pod}.{service}.{NAMESPACE}.svc.cluster.local', f'{pod}.{service}'])
-            for pod in (f'graindb-{ordinal}' for ordinal in range(self._set['replicas']))]
+            self._start(
+                pod,
+                self._set['template']['spec'],
+                claims,
+                [f'{pod}.{service}.{NAMESPACE}.svc.cluster.local', f'{pod}.{service}'],
+            )
+            for pod in (f'graindb-{ordinal}' for ordinal in range(self._set['replicas']))
+        ]
 
     def await_probe(self, pod, probe):
         request = self._container[probe]['httpGet']
-        port, = (port['containerPort'] for port in self._container['ports'] if port['name'] == request['port'])
-        pod.until(f'its {probe} passed', lambda: pod.ask(f'{request["scheme"].lower()}://{pod.address}:{port}{request["path"]}', '--insecure')[0] == 200)
+        (port,) = (port['containerPort'] for port in self._container['ports'] if port['name'] == request['port'])
+        pod.until(
+            f'its {probe} passed',
+            lambda: pod.ask(f'{request["scheme"].lower()}://{pod.address}:{port}{request["path"]}', '--insecure')[0]
+            == 200,
+        )
 
     def await_ready(self, pod):
         pod.await_text('graindb ready ')

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""run.py ARCHIVE [image] [compose] [kubernetes] [systemd]: runs the command lines of deploy/ in the image, without a container engine. Needs root."""
+"""run.py ARCHIVE [image] [compose] [kubernetes] [systemd]: runs the command lines of deploy/ in the image, without a
+container engine. Needs root."""
 
 import importlib
 import os
@@ -14,12 +15,31 @@ REHEARSALS = ['image', 'compose', 'kubernetes', 'systemd']
 
 
 def main(arguments):
-    if not arguments or not os.path.isfile(arguments[0]) or not set(arguments[1:]) <= set(REHEARSALS) or os.geteuid() != 0:
+    if (
+        not arguments
+        or not os.path.isfile(arguments[0])
+        or not set(arguments[1:]) <= set(REHEARSALS)
+        or os.geteuid() != 0
+    ):
         print(__doc__, file=sys.stderr)
         return 2
     if os.getpid() != 1:
-        # Nothing in these namespaces reaches another network, and all their processes, mounts and links end with this one.
-        os.execvp('unshare', ['unshare', '--net', '--mount-proc', '--pid', '--fork', '--kill-child', sys.executable, __file__, *arguments])
+        # Nothing in these namespaces reaches another network, and all their processes, mounts and links end with this
+        # one.
+        os.execvp(
+            'unshare',
+            [
+                'unshare',
+                '--net',
+                '--mount-proc',
+                '--pid',
+                '--fork',
+                '--kill-child',
+                sys.executable,
+                __file__,
+                *arguments,
+            ],
+        )
     run('mount', '-t', 'tmpfs', 'tmpfs', '/run')
     run('ip', 'link', 'set', 'lo', 'up')
     with tempfile.TemporaryDirectory() as scratch:

@@ -21,8 +21,13 @@ class Hosts:
         self.token_file = engine.directory / 'join.token'
 
     def _start(self, host, command):
-        mounts = [(self._engine.volume_at(host, '/var/lib/graindb'), '/var/lib/graindb', False), (self._engine.volume(f'{host}-settings'), '/etc/graindb', True)]
-        return self._engine.start(host, entrypoint=['env', '-i'], arguments=command, mounts=mounts, names=[f'{host}.internal'])
+        mounts = [
+            (self._engine.volume_at(host, '/var/lib/graindb'), '/var/lib/graindb', False),
+            (self._engine.volume(f'{host}-settings'), '/etc/graindb', True),
+        ]
+        return self._engine.start(
+            host, entrypoint=['env', '-i'], arguments=command, mounts=mounts, names=[f'{host}.internal']
+        )
 
     def init(self):
         command = re.search(r'^runuser -u graindb -- (.* init .*?)( +#.*)?$', self._manual, re.M)[1].split()

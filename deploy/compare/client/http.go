@@ -26,13 +26,17 @@ func dial(endpoint string, value string) (*httpClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &httpClient{host, value, base64.StdEncoding.EncodeToString([]byte(value)), connection, bufio.NewReader(connection)}, nil
+	encoded := base64.StdEncoding.EncodeToString([]byte(value))
+	return &httpClient{host, value, encoded, connection, bufio.NewReader(connection)}, nil
 }
 
-// do sends one request and reads its answer: the body, and whether the status is a good one. Without an answer there is nothing to measure: the program ends.
+// do sends one request and reads its answer: the body, and whether the status is a good one. Without an answer there is
+// nothing to measure: the program ends.
 func (client *httpClient) do(method string, path string, contentType string, body string) (string, bool) {
 	client.connection.SetDeadline(time.Now().Add(15 * time.Second))
-	_, err := fmt.Fprintf(client.connection, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s", method, path, client.host, contentType, len(body), body)
+	_, err := fmt.Fprintf(client.connection,
+		"%s %s HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
+		method, path, client.host, contentType, len(body), body)
 	orExit(err)
 	answer, err := http.ReadResponse(client.reader, nil)
 	orExit(err)
@@ -61,7 +65,8 @@ func (client *httpClient) json(work string, key string) bool {
 	name := base64.StdEncoding.EncodeToString([]byte(key))
 	switch work {
 	case "put":
-		answer, good := client.do("POST", "/v3/kv/put", "application/json", `{"key":"`+name+`","value":"`+client.encoded+`"}`)
+		answer, good := client.do("POST", "/v3/kv/put", "application/json",
+			`{"key":"`+name+`","value":"`+client.encoded+`"}`)
 		return good && strings.Contains(answer, `"revision"`)
 	case "get":
 		answer, good := client.do("POST", "/v3/kv/range", "application/json", `{"key":"`+name+`"}`)

@@ -1,9 +1,11 @@
-// Drives etcd over gRPC with its own client, and GrainDb and etcd's JSON gateway over HTTP/1.1: what compare-etcd.sh needs beside wrk, with the same work and the
-// same output as its Lua files. Builds with Debian's golang-etcd-server-dev:
+// Drives etcd over gRPC with its own client, and GrainDb and etcd's JSON gateway over HTTP/1.1: what compare-etcd.sh
+// needs beside wrk, with the same work and the same output as its Lua files. Builds with Debian's
+// golang-etcd-server-dev:
 //
 //	GO111MODULE=off GOPATH=/usr/share/gocode go build -o client
 //
-// Closed loop, or with -rate an open one: operations are due at a fixed rate, and their time counts from when they were due. Over HTTP there is put and get, with one connection for each client.
+// Closed loop, or with -rate an open one: operations are due at a fixed rate, and their time counts from when they were
+// due. Over HTTP there is put and get, with one connection for each client.
 package main
 
 import (
@@ -77,17 +79,23 @@ func main() {
 		}
 		return all[int(share*float64(len(all)-1))].Seconds() * 1e3
 	}
-	fmt.Printf("rate=%.0f p50=%.3f p99=%.3f errors=%d\n", float64(len(all))/time.Since(begin).Seconds(), at(0.5), at(0.99), failed)
+	fmt.Printf("rate=%.0f p50=%.3f p99=%.3f errors=%d\n",
+		float64(len(all))/time.Since(begin).Seconds(), at(0.5), at(0.99), failed)
 }
 
 // connect gives each client what it does again and again: true when the answer is what it must be.
-func connect(protocol string, endpoints string, clients int, work string, keys int, value string) []func(*rand.Rand) bool {
+func connect(
+	protocol string, endpoints string, clients int, work string, keys int, value string,
+) []func(*rand.Rand) bool {
 	operations := make([]func(*rand.Rand) bool, clients)
 	var shared []*clientv3.Client
 	for i := range operations {
 		if protocol == "grpc" {
 			if i < connections {
-				one, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), DialTimeout: 5 * time.Second})
+				one, err := clientv3.New(clientv3.Config{
+					Endpoints:   strings.Split(endpoints, ","),
+					DialTimeout: 5 * time.Second,
+				})
 				orExit(err)
 				shared = append(shared, one)
 			}
@@ -142,21 +150,24 @@ func operate(client *clientv3.Client, work string, keys int, value string, rando
 		return err == nil && len(answer.Kvs) == 1 && len(answer.Kvs[0].Value) == len(value)
 	case "conditional":
 		one := key()
-		answer, err := client.Txn(ctx).If(clientv3.Compare(clientv3.Value(one), "=", value)).Then(clientv3.OpPut(one, value)).Commit()
+		answer, err := client.Txn(ctx).
+			If(clientv3.Compare(clientv3.Value(one), "=", value)).
+			Then(clientv3.OpPut(one, value)).Commit()
 		return err == nil && answer.Succeeded
 	case "scan":
 		first := random.Intn(keys - 101)
 		answer, err := client.Get(ctx, name(first), clientv3.WithRange(name(first+100)), clientv3.WithLimit(100))
 		return err == nil && len(answer.Kvs) == 100
 	case "transfer":
-		return transfer(ctx, client, fmt.Sprintf("a%08d", random.Intn(keys)), fmt.Sprintf("a%08d", random.Intn(keys)), 1+random.Intn(9))
+		from, to := fmt.Sprintf("a%08d", random.Intn(keys)), fmt.Sprintf("a%08d", random.Intn(keys))
+		return transfer(ctx, client, from, to, 1+random.Intn(9))
 	default:
 		return unknown(work)
 	}
 }
 
-// transfer moves an amount from one account to another, with what it read as the condition; tried again until nobody came between. An account
-// that is not there has 1000.
+// transfer moves an amount from one account to another, with what it read as the condition; tried again until nobody
+// came between. An account that is not there has 1000.
 func transfer(ctx context.Context, client *clientv3.Client, from string, to string, amount int) bool {
 	if from == to {
 		return true
@@ -177,8 +188,10 @@ func transfer(ctx context.Context, client *clientv3.Client, from string, to stri
 			return true
 		}
 		answer, err := client.Txn(ctx).
-			If(clientv3.Compare(clientv3.ModRevision(from), "=", revisions[0]), clientv3.Compare(clientv3.ModRevision(to), "=", revisions[1])).
-			Then(clientv3.OpPut(from, strconv.Itoa(balances[0]-amount)), clientv3.OpPut(to, strconv.Itoa(balances[1]+amount))).Commit()
+			If(clientv3.Compare(clientv3.ModRevision(from), "=", revisions[0]),
+				clientv3.Compare(clientv3.ModRevision(to), "=", revisions[1])).
+			Then(clientv3.OpPut(from, strconv.Itoa(balances[0]-amount)),
+				clientv3.OpPut(to, strconv.Itoa(balances[1]+amount))).Commit()
 		if err != nil {
 			return false
 		}

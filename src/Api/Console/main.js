@@ -1,4 +1,5 @@
-// Chooses the page by the address. A page is a function from the address's parameters to elements, and runs again whenever its data changes.
+// Chooses the page by the address. A page is a function from the address's parameters to elements, and runs again
+// whenever its data changes.
 import { h, patch } from './base/dom.js';
 import { forgetSources, freshness, paint, startPainting } from './base/live.js';
 import { currentRoute, link } from './base/route.js';
@@ -26,11 +27,18 @@ const main = document.querySelector('main');
 function render() {
     if (needsSignIn()) return show('Sign in', null, signInForm());
     const source = watchCaller();
-    if (!caller) return show('Console', null, loaded(source, () => null));
+    if (!caller)
+        return show(
+            'Console',
+            null,
+            loaded(source, () => null),
+        );
     const route = currentRoute();
     const pages = PAGES.filter(page => page.admitsScopes || seesCluster());
     const page = route.page ? pages.find(page => page.name === route.page) : pages[0];
-    const content = page ? page.view(route.parameters) : empty('This page does not exist, or your API key cannot see it.');
+    const content = page
+        ? page.view(route.parameters)
+        : empty('This page does not exist, or your API key cannot see it.');
     show(page?.title ?? 'Not found', navigation(pages, page), content);
 }
 
@@ -41,18 +49,43 @@ function show(title, links, content) {
 }
 
 const navigation = (pages, current) => [
-    h('nav', { 'aria-label': 'Pages' }, pages.map(page => h('a', { href: link(page.name), 'aria-current': page === current && 'page' }, page.title))),
+    h(
+        'nav',
+        { 'aria-label': 'Pages' },
+        pages.map(page => h('a', { href: link(page.name), 'aria-current': page === current && 'page' }, page.title)),
+    ),
     h('span.freshness', freshness()),
-    caller.name !== null && h('span.account', text(caller.name), h('span.muted', caller.role), button('Sign out', () => signOut())),
+    caller.name !== null &&
+        h(
+            'span.account',
+            text(caller.name),
+            h('span.muted', caller.role),
+            button('Sign out', () => signOut()),
+        ),
 ];
 
-const signInForm = () => h('section.card.sign-in',
-    h('h1', 'Sign in'),
-    h('p.muted', 'This node requires an API key. The console keeps it in this tab, and sends it only to this node.'),
-    signInProblem && problem(signInProblem),
-    form(({ key }) => signIn(key.trim()),
-        field('API key', { name: 'key', type: 'password', placeholder: 'gdb_…', pattern: '[ -~]+', required: true, autofocus: true }),
-        h('button.primary', 'Sign in')));
+const signInForm = () =>
+    h(
+        'section.card.sign-in',
+        h('h1', 'Sign in'),
+        h(
+            'p.muted',
+            'This node requires an API key. The console keeps it in this tab, and sends it only to this node.',
+        ),
+        signInProblem && problem(signInProblem),
+        form(
+            ({ key }) => signIn(key.trim()),
+            field('API key', {
+                name: 'key',
+                type: 'password',
+                placeholder: 'gdb_…',
+                pattern: '[ -~]+',
+                required: true,
+                autofocus: true,
+            }),
+            h('button.primary', 'Sign in'),
+        ),
+    );
 
 let shownPage = currentRoute().page;
 addEventListener('hashchange', () => {

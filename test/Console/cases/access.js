@@ -2,12 +2,29 @@ import assert from 'node:assert/strict';
 import { cluster, scenario } from '../support/scenario.js';
 
 const PLACES = [
-    ['overview'], ['ring', { key: 'x' }], ['ranges'], ['ranges', { id: 7 }], ['keys', { keyspace: 'shop', key: 'prices/apple' }], ['keys', { keyspace: 'carts', key: 'ada' }],
-    ['sagas'], ['sagas', { id: 'trip-4711' }], ['sagas', { id: 'trip-4712' }], ['regions'],
+    ['overview'],
+    ['ring', { key: 'x' }],
+    ['ranges'],
+    ['ranges', { id: 7 }],
+    ['keys', { keyspace: 'shop', key: 'prices/apple' }],
+    ['keys', { keyspace: 'carts', key: 'ada' }],
+    ['sagas'],
+    ['sagas', { id: 'trip-4711' }],
+    ['sagas', { id: 'trip-4712' }],
+    ['regions'],
 ];
 const READING = ['Locate', 'Open', 'Filter', 'Open key', 'Search by prefix', 'Download'];
 const WRITING = [...READING, 'Edit', 'Delete', 'Keep this one', 'Edit and keep', 'Cancel and undo', 'Send signal'];
-const OPERATING = [...WRITING, 'Drain', 'Plan a change', 'Make leader', 'Pause', 'Close for good', 'Retry', 'Mark undone'];
+const OPERATING = [
+    ...WRITING,
+    'Drain',
+    'Plan a change',
+    'Make leader',
+    'Pause',
+    'Close for good',
+    'Retry',
+    'Mark undone',
+];
 
 export function accessCases() {
     for (const [role, expected] of Object.entries({ reader: READING, writer: WRITING, operator: OPERATING })) {
@@ -16,28 +33,36 @@ export function accessCases() {
             for (const place of PLACES) {
                 await tab.visit(...place);
                 await tab.assertFits();
-                found.push(...await tab.page.locator('main button').allTextContents());
+                found.push(...(await tab.page.locator('main button').allTextContents()));
             }
             assert.deepEqual(new Set(found), new Set(expected));
         });
     }
 
-    scenario('a key with scopes sees only its keys', { role: 'reader', keyspaces: [{ name: 'shop', prefix: 'prices/' }] }, async tab => {
-        assert.deepEqual(await tab.page.locator('header a').allTextContents(), ['Keys']);
-        await tab.link('prices/').click();
-        await tab.link('apple').click();
-        await tab.sees('9.50', 'Versions');
-    });
+    scenario(
+        'a key with scopes sees only its keys',
+        { role: 'reader', keyspaces: [{ name: 'shop', prefix: 'prices/' }] },
+        async tab => {
+            assert.deepEqual(await tab.page.locator('header a').allTextContents(), ['Keys']);
+            await tab.link('prices/').click();
+            await tab.link('apple').click();
+            await tab.sees('9.50', 'Versions');
+        },
+    );
 
-    scenario('a key outlasts a reload, but no sign-out or revocation', { role: 'reader', refused: /status of 401|net::ERR/ }, async (tab, { id, key }) => {
-        await tab.page.reload();
-        await tab.button('Sign out').click();
-        await tab.page.reload();
-        await tab.signIn('wrong');
-        await tab.sees('The API key is wrong');
-        await tab.signIn(key);
-        await tab.sees('3 of 3');
-        await cluster.call('DELETE', `/v1/admin/keys/${id}`);
-        await tab.button('Sign in').waitFor();
-    });
+    scenario(
+        'a key outlasts a reload, but no sign-out or revocation',
+        { role: 'reader', refused: /status of 401|net::ERR/ },
+        async (tab, { id, key }) => {
+            await tab.page.reload();
+            await tab.button('Sign out').click();
+            await tab.page.reload();
+            await tab.signIn('wrong');
+            await tab.sees('The API key is wrong');
+            await tab.signIn(key);
+            await tab.sees('3 of 3');
+            await cluster.call('DELETE', `/v1/admin/keys/${id}`);
+            await tab.button('Sign in').waitFor();
+        },
+    );
 }

@@ -5,39 +5,53 @@ import { browser, cluster, scenario } from '../support/scenario.js';
 
 const locate = (keyspace, key) => cluster.call('GET', `/v1/ring/locate?keyspace=${keyspace}&key=${key}`);
 const node = name => cluster.call('GET', `/v1/nodes/${name}`);
-const movesEnd = () => until(async () => (await cluster.call('GET', '/v1/operations')).operations.every(operation => operation.state !== 'running'));
+const movesEnd = () =>
+    until(async () =>
+        (await cluster.call('GET', '/v1/operations')).operations.every(operation => operation.state !== 'running'),
+    );
 
 export function clusterCases() {
-    scenario('the overview counts requests, and the heat map leads to the busy range', { role: 'reader' }, async tab => {
-        await tab.sees('The first figures');
-        for (let reads = 0; reads < 300; reads++) await (await cluster.read('shop', 'stock/apple')).text();
-        await tab.card('Requests here').getByRole('row', { name: /^get 300 ≤/ }).waitFor();
-        await tab.link('Ranges').click();
-        await tab.link(new RegExp(`in range ${(await locate('shop', 'stock/apple')).range}$`)).click();
-        await tab.sees('stock/', 'Details');
-    });
+    scenario(
+        'the overview counts requests, and the heat map leads to the busy range',
+        { role: 'reader' },
+        async tab => {
+            await tab.sees('The first figures');
+            for (let reads = 0; reads < 300; reads++) await (await cluster.read('shop', 'stock/apple')).text();
+            await tab
+                .card('Requests here')
+                .getByRole('row', { name: /^get 300 ≤/ })
+                .waitFor();
+            await tab.link('Ranges').click();
+            await tab.link(new RegExp(`in range ${(await locate('shop', 'stock/apple')).range}$`)).click();
+            await tab.sees('stock/', 'Details');
+        },
+    );
 
     scenario('one region needs no table', { role: 'admin' }, async tab => {
         await tab.link('Regions').click();
         await tab.sees('The region local has 3 nodes', 'This database has one region');
     });
 
-    scenario('the ring finds the leader of a key; it is handed over; an update keeps what is typed', { role: 'operator' }, async tab => {
-        await cluster.read('default', 'x');
-        const { range, leader, replicas } = await locate('default', 'x');
-        const field = tab.page.getByLabel('Key', { exact: true });
-        await tab.link('Ring').click();
-        await field.fill('x');
-        await tab.settle();
-        const before = await tab.page.locator('.freshness').textContent();
-        await tab.page.locator('.freshness', { hasNotText: before }).waitFor();
-        await tab.page.keyboard.press('Enter');
-        await tab.sees(`${leader} leads it`);
-        await tab.link(`range ${range}`).click();
-        const next = replicas.find(name => name !== leader);
-        await tab.act(`Make leader: ${next}`);
-        await tab.sees(next, 'Details');
-    });
+    scenario(
+        'the ring finds the leader of a key; it is handed over; an update keeps what is typed',
+        { role: 'operator' },
+        async tab => {
+            await cluster.read('default', 'x');
+            const { range, leader, replicas } = await locate('default', 'x');
+            const field = tab.page.getByLabel('Key', { exact: true });
+            await tab.link('Ring').click();
+            await field.fill('x');
+            await tab.settle();
+            const before = await tab.page.locator('.freshness').textContent();
+            await tab.page.locator('.freshness', { hasNotText: before }).waitFor();
+            await tab.page.keyboard.press('Enter');
+            await tab.sees(`${leader} leads it`);
+            await tab.link(`range ${range}`).click();
+            const next = replicas.find(name => name !== leader);
+            await tab.act(`Make leader: ${next}`);
+            await tab.sees(next, 'Details');
+        },
+    );
 
     scenario('a plan changes nothing until it is committed', { role: 'operator' }, async tab => {
         await tab.visit('ring');
@@ -62,43 +76,51 @@ export function clusterCases() {
         assert.equal(await tab.button('Commit plan').count(), 0);
     });
 
-    scenario('a drain is refused with three nodes, and works with a fourth, which asks for no key', { role: 'operator', refused: /status of 409/ }, async tab => {
-        await tab.button('Drain node3').click();
-        await tab.submit();
-        await tab.sees('Nothing was changed');
+    scenario(
+        'a drain is refused with three nodes, and works with a fourth, which asks for no key',
+        { role: 'operator', refused: /status of 409/ },
+        async tab => {
+            await tab.button('Drain node3').click();
+            await tab.submit();
+            await tab.sees('Nothing was changed');
 
-        await cluster.call('PATCH', '/v1/admin/balancer', { enabled: false });
-        await cluster.startNode('node4', { requiresKeys: false });
-        const open = await Tab.open(browser, cluster.nodes.node4.url);
-        await open.act('Drain node4');
-        assert.equal((await node('node4')).state, 'draining');
-        await open.act('Activate node4');
-        assert.equal((await node('node4')).state, 'active');
-        await fetch(`${open.url}/v1/kv/default/unsigned`, { method: 'PUT', body: '1' });
-        await open.visit('keys', { key: 'unsigned' });
-        await open.sees('only if the request had an API key', 'Versions');
-        assert.deepEqual(open.complaints, []);
-        await open.page.close();
-        await movesEnd();
-    });
+            await cluster.call('PATCH', '/v1/admin/balancer', { enabled: false });
+            await cluster.startNode('node4', { requiresKeys: false });
+            const open = await Tab.open(browser, cluster.nodes.node4.url);
+            await open.act('Drain node4');
+            assert.equal((await node('node4')).state, 'draining');
+            await open.act('Activate node4');
+            assert.equal((await node('node4')).state, 'active');
+            await fetch(`${open.url}/v1/kv/default/unsigned`, { method: 'PUT', body: '1' });
+            await open.visit('keys', { key: 'unsigned' });
+            await open.sees('only if the request had an API key', 'Versions');
+            assert.deepEqual(open.complaints, []);
+            await open.page.close();
+            await movesEnd();
+        },
+    );
 
-    scenario('nodes die while the page is open, and silence is red', { role: 'reader', refused: /status of 50[34]|net::ERR/ }, async tab => {
-        await tab.sees(/nodes are up, and all \d+ ranges are healthy/);
-        await cluster.kill('node3');
-        await tab.sees(/node3 is down.* in an unknown state.* under-replicated/);
-        await tab.link('Ranges').click();
-        await tab.link(/^Range \d+$/).click();
-        await tab.sees('No replica reports its state: node3 does not answer.');
-        await tab.link('Overview').click();
-        await tab.link(/^Ranges under-replicated/).click();
-        await tab.link(/^Range \d+$/).click();
-        await tab.sees(/It has a majority.*node3 does not answer/);
+    scenario(
+        'nodes die while the page is open, and silence is red',
+        { role: 'reader', refused: /status of 50[34]|net::ERR/ },
+        async tab => {
+            await tab.sees(/nodes are up, and all \d+ ranges are healthy/);
+            await cluster.kill('node3');
+            await tab.sees(/node3 is down.* in an unknown state.* under-replicated/);
+            await tab.link('Ranges').click();
+            await tab.link(/^Range \d+$/).click();
+            await tab.sees('No replica reports its state: node3 does not answer.');
+            await tab.link('Overview').click();
+            await tab.link(/^Ranges under-replicated/).click();
+            await tab.link(/^Range \d+$/).click();
+            await tab.sees(/It has a majority.*node3 does not answer/);
 
-        await tab.visit('overview');
-        for (const name of Object.keys(cluster.nodes).filter(name => name !== 'node1')) await cluster.kill(name);
-        await tab.page.locator('.verdict.bad', { hasText: 'The state of the cluster is unknown' }).waitFor();
-        await cluster.kill('node1');
-        await tab.sees(/The node at .* does not answer/);
-        await tab.link(/^Ranges healthy unknown/).waitFor();
-    });
+            await tab.visit('overview');
+            for (const name of Object.keys(cluster.nodes).filter(name => name !== 'node1')) await cluster.kill(name);
+            await tab.page.locator('.verdict.bad', { hasText: 'The state of the cluster is unknown' }).waitFor();
+            await cluster.kill('node1');
+            await tab.sees(/The node at .* does not answer/);
+            await tab.link(/^Ranges healthy unknown/).waitFor();
+        },
+    );
 }

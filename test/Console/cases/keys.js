@@ -13,12 +13,15 @@ export function keyCases() {
     scenario('the tree jumps over a large folder, and its pages miss no key', { role: 'reader' }, async tab => {
         await tab.visit('keys', { keyspace: 'shop' });
         assert.deepEqual(await children(tab), ['banner', 'customers/', 'invoices/', 'prices/', 'stock/']);
-        for (const [keyspace, prefix, expected] of [['shop', 'invoices/', 500], ['scratch', 'job-', 150]]) {
+        for (const [keyspace, prefix, expected] of [
+            ['shop', 'invoices/', 500],
+            ['scratch', 'job-', 150],
+        ]) {
             await tab.visit('keys', { keyspace, prefix });
             const found = await children(tab);
             while (await tab.link('Next page').count()) {
                 await tab.visit('keys', (await tab.link('Next page').getAttribute('href')).split('?')[1]);
-                found.push(...await children(tab));
+                found.push(...(await children(tab)));
             }
             assert.deepEqual([found.length, new Set(found).size], [expected, expected]);
         }
@@ -44,7 +47,10 @@ export function keyCases() {
         const named = await cluster.createKey('writer', { name: ODD_TEXT });
         await cluster.putAs(named, 'default', 'signed', 2);
         await tab.visit('keys', { key: 'signed' });
-        assert.deepEqual(await tab.card('Versions').locator('li .note').allTextContents(), [`by ${ODD_TEXT}, API key ${named.id}`, `by the revoked API key ${gone.id}`]);
+        assert.deepEqual(await tab.card('Versions').locator('li .note').allTextContents(), [
+            `by ${ODD_TEXT}, API key ${named.id}`,
+            `by the revoked API key ${gone.id}`,
+        ]);
     });
 
     scenario('siblings name their nodes, and are fetched again only after a change', { role: 'reader' }, async tab => {
@@ -59,22 +65,26 @@ export function keyCases() {
         await tab.sees('3 siblings');
     });
 
-    scenario('create, edit and delete; an edit does not overwrite what it has not seen', { role: 'writer', refused: /status of (404|412)/ }, async tab => {
-        await tab.visit('keys', { key: 'note' });
-        await tab.act('Create', { Value: 'first' });
-        await tab.button('Edit').click();
-        await cluster.put('default', 'note', 'theirs\r\n', 'text/plain', '&ttl=1h');
-        await tab.sees('theirs');
-        await tab.submit({ Value: 'mine' });
-        await tab.sees(/Somebody has changed the key.*Nothing was changed/);
-        await tab.button('Back').click();
-        await tab.act('Edit', { Value: 'both\nlines' });
-        assert.equal(await stored('default', 'note'), 'both\r\nlines');
-        assert.ok((await cluster.read('default', 'note')).headers.has('GrainDb-Expires-At'));
-        await tab.sees('both', 'Value');
-        await tab.act('Delete');
-        await tab.sees('deleted', 'Versions');
-    });
+    scenario(
+        'create, edit and delete; an edit does not overwrite what it has not seen',
+        { role: 'writer', refused: /status of (404|412)/ },
+        async tab => {
+            await tab.visit('keys', { key: 'note' });
+            await tab.act('Create', { Value: 'first' });
+            await tab.button('Edit').click();
+            await cluster.put('default', 'note', 'theirs\r\n', 'text/plain', '&ttl=1h');
+            await tab.sees('theirs');
+            await tab.submit({ Value: 'mine' });
+            await tab.sees(/Somebody has changed the key.*Nothing was changed/);
+            await tab.button('Back').click();
+            await tab.act('Edit', { Value: 'both\nlines' });
+            assert.equal(await stored('default', 'note'), 'both\r\nlines');
+            assert.ok((await cluster.read('default', 'note')).headers.has('GrainDb-Expires-At'));
+            await tab.sees('both', 'Value');
+            await tab.act('Delete');
+            await tab.sees('deleted', 'Versions');
+        },
+    );
 
     scenario('an edit keeps the expiry although the clock of the browser is wrong', { role: 'writer' }, async tab => {
         const HOUR = 3_600_000;
@@ -84,7 +94,9 @@ export function keyCases() {
         await tab.page.reload();
         await tab.act('Edit', { Value: 'new' });
         assert.equal(await stored('default', 'lease'), 'new');
-        assert.ok(Date.parse((await cluster.read('default', 'lease')).headers.get('GrainDb-Expires-At')) > Date.now() + HOUR);
+        assert.ok(
+            Date.parse((await cluster.read('default', 'lease')).headers.get('GrainDb-Expires-At')) > Date.now() + HOUR,
+        );
     });
 
     scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {
@@ -96,30 +108,48 @@ export function keyCases() {
         await tab.button('Edit').waitFor();
         assert.equal(await stored('carts', 'bob'), values[1]);
 
-        await cluster.call('PUT', '/v1/keyspaces/hits', { family: 'eventual', conflict: 'crdt:counter', partitions: 1 });
+        await cluster.call('PUT', '/v1/keyspaces/hits', {
+            family: 'eventual',
+            conflict: 'crdt:counter',
+            partitions: 1,
+        });
         await cluster.call('POST', '/v1/crdt/hits/home', { increment: 4242 });
         await tab.visit('keys', { keyspace: 'hits', key: 'home' });
         await tab.sees('4242', 'Value');
     });
 
-    scenario('markup, right-to-left text, long text and bytes stay what they are', { role: 'writer', name: ODD_TEXT + 'n'.repeat(70) }, async tab => {
-        const long = ODD_TEXT + 'w'.repeat(10_000);
-        for (const [index, [key, name]] of [[ODD_TEXT], ['k'.repeat(4000)], ['..'], ['a+b %41?#&'], ['\u202eab', '\\xe2\\x80\\xaeab'], [[0, 255], '\\x00\\xff']].entries()) {
-            const prefix = `odd${index}/`;
-            await cluster.put('default', Buffer.concat([Buffer.from(prefix), Buffer.from(key)]), long, 'text/html');
-            await tab.visit('keys', { prefix });
-            await tab.card('Browse').getByRole('listitem').click();
-            await tab.sees(ODD_TEXT, 'Versions');
-            assert.deepEqual(await tab.card('Value').locator('h2, pre').allTextContents(), [prefix + (name ?? key), long]);
-            assert.equal(await tab.page.locator('em').count(), 0);
-            await tab.assertFits();
-        }
-        await cluster.put('default', 'bytes', Buffer.from([0, 255, 65]), 'application/octet-stream');
-        await tab.visit('keys', { key: 'bytes' });
-        await tab.sees('00 ff 41', 'Value');
-        await tab.act('Edit', { 'Value as hex': 'fe 01' });
-        await tab.sees('fe 01', 'Value');
-    });
+    scenario(
+        'markup, right-to-left text, long text and bytes stay what they are',
+        { role: 'writer', name: ODD_TEXT + 'n'.repeat(70) },
+        async tab => {
+            const long = ODD_TEXT + 'w'.repeat(10_000);
+            for (const [index, [key, name]] of [
+                [ODD_TEXT],
+                ['k'.repeat(4000)],
+                ['..'],
+                ['a+b %41?#&'],
+                ['\u202eab', '\\xe2\\x80\\xaeab'],
+                [[0, 255], '\\x00\\xff'],
+            ].entries()) {
+                const prefix = `odd${index}/`;
+                await cluster.put('default', Buffer.concat([Buffer.from(prefix), Buffer.from(key)]), long, 'text/html');
+                await tab.visit('keys', { prefix });
+                await tab.card('Browse').getByRole('listitem').click();
+                await tab.sees(ODD_TEXT, 'Versions');
+                assert.deepEqual(await tab.card('Value').locator('h2, pre').allTextContents(), [
+                    prefix + (name ?? key),
+                    long,
+                ]);
+                assert.equal(await tab.page.locator('em').count(), 0);
+                await tab.assertFits();
+            }
+            await cluster.put('default', 'bytes', Buffer.from([0, 255, 65]), 'application/octet-stream');
+            await tab.visit('keys', { key: 'bytes' });
+            await tab.sees('00 ff 41', 'Value');
+            await tab.act('Edit', { 'Value as hex': 'fe 01' });
+            await tab.sees('fe 01', 'Value');
+        },
+    );
 
     scenario('a value of 16 MiB is cut, cannot be edited, and downloads whole', { role: 'writer' }, async tab => {
         await cluster.put('scratch', 'large', '€'.repeat(MAX_VALUE_BYTES / 3) + '.');

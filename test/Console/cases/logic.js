@@ -8,7 +8,9 @@ import { verdictOf } from '../../../src/Api/Console/cluster/verdict.js';
 
 export function logicCases() {
     test('the name of a key gives its bytes back', () => {
-        const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', 'א', '😀', [0xff], [0xc3]].map(part => [...Buffer.from(part)]);
+        const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', 'א', '😀', [0xff], [0xc3]].map(part => [
+            ...Buffer.from(part),
+        ]);
         const longer = keys => keys.flatMap(key => parts.map(part => [...key, ...part]));
         for (const key of longer(longer(parts))) assert.deepEqual([...bytesOf(nameOf(Uint8Array.from(key)))], key);
         assert.equal(nameOf(Buffer.from('C:\\a b/é')), 'C:\\a b/é');
@@ -19,47 +21,99 @@ export function logicCases() {
         assert.equal(indent(JSON.stringify(sample)), JSON.stringify(sample, null, 2));
         const json = '{"2":9007199254740993,"1":1.10,"1":{"json":"},"}}';
         assert.equal(indent(json).replace(/\s/g, ''), json);
-        assert.deepEqual(parseKeeping(`[{"json":${json},"value":"json"},{"json":null}]`, ['json']), [{ json, value: 'json' }, { json: 'null' }]);
+        assert.deepEqual(parseKeeping(`[{"json":${json},"value":"json"},{"json":null}]`, ['json']), [
+            { json, value: 'json' },
+            { json: 'null' },
+        ]);
     });
 
     test('only voters count for a majority', () => {
         const replicas = ['member', 'idle', 'unreachable', 'recovering'].map((state, node) => ({ state, node }));
         const voters = replicas.slice(0, 3);
         assert.equal(healthOf({ replicas, configuration: { voters } }), 'under-replicated');
-        assert.equal(healthOf({ replicas, configuration: { voters, joint: true, outgoing: replicas.slice(1) } }), 'unavailable');
+        assert.equal(
+            healthOf({ replicas, configuration: { voters, joint: true, outgoing: replicas.slice(1) } }),
+            'unavailable',
+        );
         assert.equal(healthOf({ replicas: [replicas[2]] }), 'unknown');
     });
 
     test('the verdict is good only if every source has answered', () => {
-        const good = { nodes: { value: [{ live: true }] }, ranges: { value: [{ health: 'healthy' }] }, stuck: { value: { items: [] } }, requests: { value: { total: {} } } };
+        const good = {
+            nodes: { value: [{ live: true }] },
+            ranges: { value: [{ health: 'healthy' }] },
+            stuck: { value: { items: [] } },
+            requests: { value: { total: {} } },
+        };
         assert.equal(verdictOf(good).tone, 'good');
-        for (const name of Object.keys(good)) assert.deepEqual([{}, { error: {} }].map(source => verdictOf({ ...good, [name]: source }).tone), ['plain', 'bad']);
+        for (const name of Object.keys(good))
+            assert.deepEqual(
+                [{}, { error: {} }].map(source => verdictOf({ ...good, [name]: source }).tone),
+                ['plain', 'bad'],
+            );
     });
 
     test('a reader is no voter', () => {
-        const replicas = [{ node: 'eu1', state: 'unreachable' }, { node: 'us1', state: 'member', role: 'reader' }, { node: 'ap1', state: 'member', role: 'reader' }];
+        const replicas = [
+            { node: 'eu1', state: 'unreachable' },
+            { node: 'us1', state: 'member', role: 'reader' },
+            { node: 'ap1', state: 'member', role: 'reader' },
+        ];
         assert.equal(healthOf({ replicas }), 'unavailable');
     });
 
     test('the verdict names silent regions, late readers and transactions that wait', () => {
-        const region = (name, reachable, lagMs) => ({ name, reachable, isOwn: name === 'eu', readers: lagMs === undefined ? [] : [{ from: 'ap', lagMs }] });
-        const waiting = { health: 'healthy', undecided: [{ id: 'a', anchorReachable: false }, { id: 'b', anchorReachable: true }] };
-        const sentence = (regions, more) => verdictOf({
-            nodes: { value: regions.map(({ name, reachable }) => ({ name: `${name}1`, region: name, live: reachable })) },
-            ranges: { value: [] }, stuck: { value: { items: [] } }, requests: { value: { total: {} } }, regions: { value: regions }, ...more,
-        }).sentence;
+        const region = (name, reachable, lagMs) => ({
+            name,
+            reachable,
+            isOwn: name === 'eu',
+            readers: lagMs === undefined ? [] : [{ from: 'ap', lagMs }],
+        });
+        const waiting = {
+            health: 'healthy',
+            undecided: [
+                { id: 'a', anchorReachable: false },
+                { id: 'b', anchorReachable: true },
+            ],
+        };
+        const sentence = (regions, more) =>
+            verdictOf({
+                nodes: {
+                    value: regions.map(({ name, reachable }) => ({ name: `${name}1`, region: name, live: reachable })),
+                },
+                ranges: { value: [] },
+                stuck: { value: { items: [] } },
+                requests: { value: { total: {} } },
+                regions: { value: regions },
+                ...more,
+            }).sentence;
         assert.match(sentence([region('eu', true, 900), region('ap', true)]), /^2 nodes are up in 2 regions/);
         assert.equal(sentence([region('eu', true, 60_000), region('ap', true)]), 'Region eu is 60\u00a0s behind ap.');
-        assert.equal(sentence([region('eu', true, null), region('ap', true)]), 'Some readers of ap in eu report no state.');
         assert.equal(
-            sentence([region('eu', true, 60_000), region('us', true), region('ap', false)], { ranges: { value: [waiting, waiting] } }),
-            'Region ap does not answer and 1 transaction waits for a region.');
-        assert.equal(sentence([region('eu', true), region('ap', false)], { nodes: { error: {} } }), 'Region eu reaches no other region.');
+            sentence([region('eu', true, null), region('ap', true)]),
+            'Some readers of ap in eu report no state.',
+        );
+        assert.equal(
+            sentence([region('eu', true, 60_000), region('us', true), region('ap', false)], {
+                ranges: { value: [waiting, waiting] },
+            }),
+            'Region ap does not answer and 1 transaction waits for a region.',
+        );
+        assert.equal(
+            sentence([region('eu', true), region('ap', false)], { nodes: { error: {} } }),
+            'Region eu reaches no other region.',
+        );
     });
 
     test('p99 and errors cover only their window, and begin anew after a restart', () => {
-        const reading = codes => Object.entries(codes)
-            .flatMap(([code, counts]) => ['0.1', '1', '+Inf'].map((le, index) => `${METRIC}_bucket{code="${code}",operation="get",le="${le}"} ${counts[index]}`)).join('\n');
+        const reading = codes =>
+            Object.entries(codes)
+                .flatMap(([code, counts]) =>
+                    ['0.1', '1', '+Inf'].map(
+                        (le, index) => `${METRIC}_bucket{code="${code}",operation="get",le="${le}"} ${counts[index]}`,
+                    ),
+                )
+                .join('\n');
         const first = addReading(undefined, reading({ ok: [9000, 9000, 9000] }), 0);
         const later = reading({ ok: [9090, 9090, 9090], key_not_found: [8, 8, 8], unavailable: [0, 2, 2] });
         const second = addReading(first, later, 30_000);

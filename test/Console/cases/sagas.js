@@ -6,20 +6,25 @@ import { ODD_TEXT } from './keys.js';
 const because = { Reason: 'agreed by phone' };
 
 export function sagaCases() {
-    scenario('the keyboard alone finds the stuck saga and settles it with a reason', { role: 'operator' }, async tab => {
-        const { keyboard } = tab.page;
-        await tab.sees('1 saga waits for a person');
-        for (const target of [tab.link('trip-4711'), tab.button('Mark undone')]) {
-            await tab.tabTo(target);
+    scenario(
+        'the keyboard alone finds the stuck saga and settles it with a reason',
+        { role: 'operator' },
+        async tab => {
+            const { keyboard } = tab.page;
+            await tab.sees('1 saga waits for a person');
+            for (const target of [tab.link('trip-4711'), tab.button('Mark undone')]) {
+                await tab.tabTo(target);
+                await keyboard.press('Enter');
+            }
+            await tab.sees('undoing a step keeps failing');
+            await keyboard.press('Enter'); // without a reason nothing is sent
+            await keyboard.type(because.Reason);
             await keyboard.press('Enter');
-        }
-        await tab.sees('undoing a step keeps failing');
-        await keyboard.press('Enter'); // without a reason nothing is sent
-        await keyboard.type(because.Reason);
-        await keyboard.press('Enter');
-        await tab.sees('trip-4711 is compensated');
-        for (const line of ['undo attempt 1 failed', 'mark undone by Grace', because.Reason]) await tab.sees(line, 'Time line');
-    });
+            await tab.sees('trip-4711 is compensated');
+            for (const line of ['undo attempt 1 failed', 'mark undone by Grace', because.Reason])
+                await tab.sees(line, 'Time line');
+        },
+    );
 
     scenario('retry, pause, resume and signal', { role: 'operator' }, async tab => {
         await startTrip(cluster, 'retried', 'stuckForward');

@@ -9,7 +9,8 @@ export const WIDTHS = [360, 1600];
 const HEIGHT = 900;
 const MAX_TAB_STOPS = 200;
 
-export const launch = () => chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic'] });
+export const launch = () =>
+    chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic'] });
 
 export class Tab {
     /** Errors in the browser's console, and requests to other servers. */
@@ -20,10 +21,18 @@ export class Tab {
         const tab = Object.assign(new Tab(), { page, url });
         page.setDefaultTimeout(LIMIT_MILLISECONDS);
         page.on('pageerror', error => tab.complaints.push(error.stack));
-        page.on('console', message => message.type() === 'error' && tab.complaints.push(`${message.text()} ${message.location().url}`));
-        page.on('request', request => new URL(request.url()).origin !== url && tab.complaints.push(`request to ${request.url()}`));
+        page.on(
+            'console',
+            message => message.type() === 'error' && tab.complaints.push(`${message.text()} ${message.location().url}`),
+        );
+        page.on(
+            'request',
+            request => new URL(request.url()).origin !== url && tab.complaints.push(`request to ${request.url()}`),
+        );
         if (process.env.CONSOLE_FROM_SOURCE) {
-            await page.route(`${url}/console/**`, route => route.fulfill({ path: join(ROOT, 'src/Api/Console', route.request().url().split('/console/')[1]) }));
+            await page.route(`${url}/console/**`, route =>
+                route.fulfill({ path: join(ROOT, 'src/Api/Console', route.request().url().split('/console/')[1]) }),
+            );
         }
         await page.goto(`${url}/console`);
         if (key) {
@@ -36,7 +45,8 @@ export class Tab {
     link = name => this.page.getByRole('link', { name, exact: true }).first();
     button = name => this.page.getByRole('button', { name, exact: true }).first();
     card = name => this.page.getByRole('region', { name, exact: true });
-    sees = (text, card) => (card ? this.card(card) : this.page).getByText(text).filter({ visible: true }).first().waitFor();
+    sees = (text, card) =>
+        (card ? this.card(card) : this.page).getByText(text).filter({ visible: true }).first().waitFor();
     settle = () => this.page.locator('body[aria-busy=false]').waitFor();
     resize = width => this.page.setViewportSize({ width, height: HEIGHT });
 
@@ -46,11 +56,15 @@ export class Tab {
     }
 
     async visit(page, parameters = {}) {
-        await this.page.evaluate(hash => new Promise(resolve => {
-            if (globalThis.location.hash === hash) resolve();
-            globalThis.addEventListener('hashchange', () => resolve(), { once: true });
-            globalThis.location.hash = hash;
-        }), `#/${page}?${new URLSearchParams(parameters)}`);
+        await this.page.evaluate(
+            hash =>
+                new Promise(resolve => {
+                    if (globalThis.location.hash === hash) resolve();
+                    globalThis.addEventListener('hashchange', () => resolve(), { once: true });
+                    globalThis.location.hash = hash;
+                }),
+            `#/${page}?${new URLSearchParams(parameters)}`,
+        );
         await this.settle();
     }
 
@@ -69,7 +83,7 @@ export class Tab {
     }
 
     async tabTo(target) {
-        for (let stops = 0; !await target.evaluate(element => element.matches(':focus')); stops++) {
+        for (let stops = 0; !(await target.evaluate(element => element.matches(':focus'))); stops++) {
             assert.ok(stops < MAX_TAB_STOPS, `the keyboard does not reach ${target}`);
             await this.page.keyboard.press('Tab');
         }
@@ -78,7 +92,11 @@ export class Tab {
     async assertFits() {
         for (const width of WIDTHS) {
             await this.resize(width);
-            const tooWide = await this.page.locator('html, .card, .verdict').evaluateAll(all => all.filter(box => box.scrollWidth > box.clientWidth).map(box => box.innerText.slice(0, 40)));
+            const tooWide = await this.page
+                .locator('html, .card, .verdict')
+                .evaluateAll(all =>
+                    all.filter(box => box.scrollWidth > box.clientWidth).map(box => box.innerText.slice(0, 40)),
+                );
             assert.deepEqual(tooWide, [], `too wide at ${width} pixels: ${this.page.url().slice(0, 100)}`);
         }
     }

@@ -42,7 +42,7 @@ async function takePort() {
 
 export async function until(holds) {
     const end = Date.now() + LIMIT_MILLISECONDS;
-    while (!await holds()) {
+    while (!(await holds())) {
         if (Date.now() > end) throw new Error(`never true: ${holds}`);
         await setTimeout(POLL_MILLISECONDS);
     }
@@ -76,9 +76,18 @@ export class Cluster {
         this.admin = readFileSync(join(this.#data, 'admin.key'), 'utf8').trim();
         this.#firstNode = `${regions[0]}1`;
         const firstPort = await takePort();
-        const start = (region, clusterPort, ...more) => this.#launch(`${region}1`, ['--auth', 'keys', '--region', region, '--cluster-port', clusterPort, ...more]);
+        const start = (region, clusterPort, ...more) =>
+            this.#launch(`${region}1`, ['--auth', 'keys', '--region', region, '--cluster-port', clusterPort, ...more]);
         await start(regions[0], firstPort);
-        for (const region of regions.slice(1)) await start(region, await takePort(), '--join', `127.0.0.1:${firstPort}`, '--token-file', join(this.#data, 'join.token'));
+        for (const region of regions.slice(1))
+            await start(
+                region,
+                await takePort(),
+                '--join',
+                `127.0.0.1:${firstPort}`,
+                '--token-file',
+                join(this.#data, 'join.token'),
+            );
     }
 
     async #prepare() {
@@ -87,12 +96,20 @@ export class Cluster {
         this.#service = await listen(async (request, response) => {
             const { saga, step, action } = await json(request);
             const [status, detail] = this.refusals.get(`${saga}/${step}/${action}`) ?? [200];
-            response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(detail ? { detail } : { booking: `${step}-17` }));
+            response
+                .writeHead(status, { 'Content-Type': 'application/json' })
+                .end(JSON.stringify(detail ? { detail } : { booking: `${step}-17` }));
         });
     }
 
     startNode(name, { requiresKeys = true } = {}) {
-        return this.#launch(name, ['--membership', `file:${this.#data}/cluster`, '--bootstrap', FIRST_NODES.join(), ...requiresKeys ? ['--auth', 'keys'] : []]);
+        return this.#launch(name, [
+            '--membership',
+            `file:${this.#data}/cluster`,
+            '--bootstrap',
+            FIRST_NODES.join(),
+            ...(requiresKeys ? ['--auth', 'keys'] : []),
+        ]);
     }
 
     restart(name) {
@@ -103,19 +120,34 @@ export class Cluster {
         const url = `http://127.0.0.1:${await takePort()}`;
         const service = `http://127.0.0.1:${this.#service.address().port}`;
         const log = join(ARTIFACTS, `${name}.log`);
-        const child = spawn(process.env.GRAINDB_PROGRAM, [
-            '--node', name, '--http', url, '--silo-port', await takePort(), '--gateway-port', await takePort(), '--advertise', '127.0.0.1',
-            '--data', this.#data, ...options,
-        ], {
-            stdio: ['ignore', 'pipe', openSync(log, 'w')],
-            env: {
-                ...process.env,
-                GrainDb__MaxValueBytes: MAX_VALUE_BYTES,
-                GrainDb__SagaTargets__0: service,
-                GrainDb__SagaServices__booking__Url: `${service}/calls`,
-                GrainDb__SagaServices__booking__Actions__reserve: 'release',
+        const child = spawn(
+            process.env.GRAINDB_PROGRAM,
+            [
+                '--node',
+                name,
+                '--http',
+                url,
+                '--silo-port',
+                await takePort(),
+                '--gateway-port',
+                await takePort(),
+                '--advertise',
+                '127.0.0.1',
+                '--data',
+                this.#data,
+                ...options,
+            ],
+            {
+                stdio: ['ignore', 'pipe', openSync(log, 'w')],
+                env: {
+                    ...process.env,
+                    GrainDb__MaxValueBytes: MAX_VALUE_BYTES,
+                    GrainDb__SagaTargets__0: service,
+                    GrainDb__SagaServices__booking__Url: `${service}/calls`,
+                    GrainDb__SagaServices__booking__Actions__reserve: 'release',
+                },
             },
-        });
+        );
         const exit = once(child, 'exit');
         this.nodes[name] = { url, process: child, exit, options };
         await Promise.race([
@@ -136,7 +168,15 @@ export class Cluster {
     }
 
     fetch(method, path, body, contentType, secret = this.admin) {
-        return fetch(this.url + path, { method, body, headers: { Authorization: `Bearer ${secret}`, 'GrainDb-Timeout': '60s', ...body && { 'Content-Type': contentType } } });
+        return fetch(this.url + path, {
+            method,
+            body,
+            headers: {
+                Authorization: `Bearer ${secret}`,
+                'GrainDb-Timeout': '60s',
+                ...(body && { 'Content-Type': contentType }),
+            },
+        });
     }
 
     async #succeed(...request) {

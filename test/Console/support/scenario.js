@@ -34,27 +34,31 @@ export async function stop() {
 export function startLazily(begin) {
     let started;
     before(() => {
-        whenStarted = () => started ??= begin();
+        whenStarted = () => (started ??= begin());
     });
     after(stop);
 }
 
 /**
- * A test with a new tab and a new API key. It fails on every error in the browser's console. Chromium also logs each request that failed,
- * so `refused` matches those that the test causes on purpose.
+ * A test with a new tab and a new API key. It fails on every error in the browser's console. Chromium also logs each
+ * request that failed, so `refused` matches those that the test causes on purpose.
  */
-export const scenario = (title, { role, refused, ...members }, run) => test(title, async () => {
-    await whenStarted();
-    const key = await cluster.createKey(role, members);
-    const tab = await Tab.open(browser, cluster.url, key.key);
-    try {
-        await run(tab, key);
-        assert.deepEqual(tab.complaints.filter(line => !(line.startsWith('Failed to load resource') && refused?.test(line))), []);
-    } catch (error) {
-        console.error(tab.complaints);
-        await tab.page.screenshot({ path: join(ARTIFACTS, `failed-${title.replace(/\W+/g, '-')}.png`) });
-        throw error;
-    } finally {
-        await tab.page.close();
-    }
-});
+export const scenario = (title, { role, refused, ...members }, run) =>
+    test(title, async () => {
+        await whenStarted();
+        const key = await cluster.createKey(role, members);
+        const tab = await Tab.open(browser, cluster.url, key.key);
+        try {
+            await run(tab, key);
+            assert.deepEqual(
+                tab.complaints.filter(line => !(line.startsWith('Failed to load resource') && refused?.test(line))),
+                [],
+            );
+        } catch (error) {
+            console.error(tab.complaints);
+            await tab.page.screenshot({ path: join(ARTIFACTS, `failed-${title.replace(/\W+/g, '-')}.png`) });
+            throw error;
+        } finally {
+            await tab.page.close();
+        }
+    });

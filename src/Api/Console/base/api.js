@@ -23,15 +23,23 @@ export const path = (parts, ...values) => String.raw(parts, ...values.map(encode
 
 const failure = (message, { code, outcome }) => Object.assign(new Error(message), { code, outcome });
 
-/** Returns the response if it is a success or its status is in `accept`. Otherwise throws an error with `code` and `outcome`. */
-export async function request(method, url, { headers = {}, body, accept = [], seconds = ['GET', 'HEAD'].includes(method) ? READ_SECONDS : WRITE_SECONDS } = {}) {
+/**
+ * Returns the response if it is a success or its status is in `accept`. Otherwise throws an error with `code` and
+ * `outcome`.
+ */
+export async function request(
+    method,
+    url,
+    { headers = {}, body, accept = [], seconds = ['GET', 'HEAD'].includes(method) ? READ_SECONDS : WRITE_SECONDS } = {},
+) {
     const sentSecret = secret;
     const message = new Request(url, {
         method,
         body,
-        headers: { ...headers, 'GrainDb-Timeout': `${seconds}s`, ...secret && { Authorization: `Bearer ${secret}` } },
+        headers: { ...headers, 'GrainDb-Timeout': `${seconds}s`, ...(secret && { Authorization: `Bearer ${secret}` }) },
         cache: 'no-store',
-        credentials: secret ? 'omit' : 'same-origin', // else /metrics opens the browser's password dialog after a revocation
+        // else /metrics opens the browser's password dialog after a revocation
+        credentials: secret ? 'omit' : 'same-origin',
         signal: AbortSignal.timeout((seconds + GRACE_SECONDS) * 1000),
     });
     const response = await fetch(message).catch(() => {
@@ -53,5 +61,7 @@ export async function get(url, verbatim) {
 /** Sends an object, JSON text, or no body. */
 export async function send(method, url, content, seconds) {
     const body = typeof content === 'string' ? content : JSON.stringify(content);
-    return (await request(method, url, { seconds, ...body && { body, headers: { 'Content-Type': 'application/json' } } })).json();
+    return (
+        await request(method, url, { seconds, ...(body && { body, headers: { 'Content-Type': 'application/json' } }) })
+    ).json();
 }

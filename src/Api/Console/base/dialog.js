@@ -19,12 +19,29 @@ export function announce(message) {
     noticeTimer = setTimeout(() => notice.replaceChildren(), NOTICE_MILLISECONDS);
 }
 
-/** `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. `next` gets its result, and may ask again. */
+/**
+ * `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. `next` gets its result,
+ * and may ask again.
+ */
 export function ask({ title, explanation, fields, verb, isDangerous, run, next, done }) {
     const failure = h('div');
     const confirm = h(isDangerous ? 'button.primary.danger' : 'button.primary', verb);
-    const dialog = h('dialog', { 'aria-labelledby': 'question' }, form(submit,
-        h('h2', { id: 'question' }, title), h('p.muted', explanation), fields, failure, h('div.row', button('Back', () => dialog.close()), confirm)));
+    const dialog = h(
+        'dialog',
+        { 'aria-labelledby': 'question' },
+        form(
+            submit,
+            h('h2', { id: 'question' }, title),
+            h('p.muted', explanation),
+            fields,
+            failure,
+            h(
+                'div.row',
+                button('Back', () => dialog.close()),
+                confirm,
+            ),
+        ),
+    );
 
     async function submit(values) {
         confirm.disabled = true;

@@ -8,7 +8,8 @@ export const svg = (name, ...content) => build('http://www.w3.org/2000/svg', nam
 const isAbsent = value => value === undefined || value === null || value === false;
 
 // An absent child keeps its place as empty text, so that `patch` still pairs its siblings when it appears.
-const toNodes = content => [content].flat(Infinity).map(child => child instanceof Node ? child : new Text(isAbsent(child) ? '' : child));
+const toNodes = content =>
+    [content].flat(Infinity).map(child => (child instanceof Node ? child : new Text(isAbsent(child) ? '' : child)));
 
 function build(namespace, name, content) {
     const [tag, ...classes] = name.split('.');

@@ -4,9 +4,11 @@ export const UNKNOWN = '–';
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 const COUNTER_DIGITS = 4;
 
-const known = format => value => value === null || value === undefined ? UNKNOWN : format(value);
+const known = format => value => (value === null || value === undefined ? UNKNOWN : format(value));
 
-export const number = known(value => value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 }).replaceAll(',', '\u202f'));
+export const number = known(value =>
+    value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 }).replaceAll(',', '\u202f'),
+);
 export const count = (value, one, many = `${one}s`) => `${number(value)} ${value === 1 ? one : many}`;
 export const percent = known(share => `${number(share * 100)}\u00a0%`);
 export const rate = known(perSecond => `${number(perSecond)}/s`);
@@ -17,7 +19,8 @@ export const size = known(bytes => {
 });
 
 export const duration = known(seconds => {
-    const [length, unit] = seconds < 1 ? [0.001, 'ms'] : seconds < 120 ? [1, 's'] : seconds < 7200 ? [60, 'min'] : [3600, 'h'];
+    const [length, unit] =
+        seconds < 1 ? [0.001, 'ms'] : seconds < 120 ? [1, 's'] : seconds < 7200 ? [60, 'min'] : [3600, 'h'];
     return `${number(seconds / length)}\u00a0${unit}`;
 });
 
@@ -30,4 +33,5 @@ export const timeOfVersion = version => exactTime(parseInt(version.slice(0, -COU
 /** "stuckForward" becomes "stuck forward". */
 export const words = name => name.replace(/[A-Z]/g, letter => ` ${letter.toLowerCase()}`);
 export const listed = items => new Intl.ListFormat('en-GB').format(items);
-export const shorten = (text, length) => text.length > length ? `${text.slice(0, length).replace(/[\ud800-\udbff]$/, '')}…` : text;
+export const shorten = (text, length) =>
+    text.length > length ? `${text.slice(0, length).replace(/[\ud800-\udbff]$/, '')}…` : text;

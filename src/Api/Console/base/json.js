@@ -28,10 +28,13 @@ export function isJson(text) {
 
 /** Changes only the white space of valid JSON. */
 export function indent(text) {
-    let result = '', depth = 0, previous;
+    let result = '',
+        depth = 0,
+        previous;
     for (const { token } of tokens(text)) {
         if (closes(token)) depth--;
-        if (previous === ',' || opens(previous) !== closes(token)) result += '\n' + '  '.repeat(Math.min(depth, MAX_INDENT_LEVELS));
+        if (previous === ',' || opens(previous) !== closes(token))
+            result += '\n' + '  '.repeat(Math.min(depth, MAX_INDENT_LEVELS));
         result += token === ':' ? ': ' : token;
         if (opens(token)) depth++;
         previous = token;
@@ -42,7 +45,11 @@ export function indent(text) {
 /** Parses JSON, but gives the members with one of the names as their source text. */
 export function parseKeeping(text, names) {
     const quoted = names.map(name => `"${name}"`);
-    let result = '', copied = 0, start = null, depth = 0, previous;
+    let result = '',
+        copied = 0,
+        start = null,
+        depth = 0,
+        previous;
     for (const { token, at } of tokens(text)) {
         if (start === null) {
             if (token === ':' && quoted.includes(previous)) start = at + 1;

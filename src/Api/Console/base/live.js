@@ -1,4 +1,5 @@
-// Keeps the data of the visible page fresh. A page names its data with `watch` while it renders; data that it no longer names is dropped.
+// Keeps the data of the visible page fresh. A page names its data with `watch` while it renders; data that it no longer
+// names is dropped.
 import { get } from './api.js';
 import { timeOfDay } from './format.js';
 
@@ -9,8 +10,10 @@ const used = new Set();
 let render;
 
 /**
- * Returns `{ value }`, `{ error }`, or neither before the first answer. An error removes the value, because old data must not look healthy.
- * `load` gets the previous value. With `polls: false` it runs again only after an error, after an action, or for another `revision`.
+ * Returns `{ value }`, `{ error }`, or neither before the first answer. An error removes the value, because old data
+ * must not look healthy.
+ * `load` gets the previous value. With `polls: false` it runs again only after an error, after an action, or for
+ * another `revision`.
  * `pause` is the least time between polls, in milliseconds.
  */
 export function watch(id, load = () => get(id), { polls = true, pause = 0, revision = null } = {}) {
@@ -25,7 +28,10 @@ export function watch(id, load = () => get(id), { polls = true, pause = 0, revis
 }
 
 async function reload(source) {
-    const running = source.running = source.load(source.state.value).then(value => ({ value, at: Date.now() }), error => ({ error }));
+    const running = (source.running = source.load(source.state.value).then(
+        value => ({ value, at: Date.now() }),
+        error => ({ error }),
+    ));
     const state = await running;
     if (source.running !== running) return; // an action has started a newer load
     Object.assign(source, { state, running: null });
@@ -45,7 +51,10 @@ export const reloadAll = () => sources.forEach(reload);
 export const forgetSources = () => sources.clear();
 
 export function freshness() {
-    const states = [...used].map(id => sources.get(id)).filter(source => source.polls).map(source => source.state);
+    const states = [...used]
+        .map(id => sources.get(id))
+        .filter(source => source.polls)
+        .map(source => source.state);
     const times = states.map(state => state.at).filter(Boolean);
     return times.length > 0 ? `Updated ${timeOfDay(Math.min(...times))}` : '';
 }
@@ -53,7 +62,8 @@ export function freshness() {
 function poll() {
     if (document.hidden) return;
     for (const source of sources.values()) {
-        const isDue = source.polls && Math.abs(Date.now() - source.state.at) >= source.pause; // the clock may have been set back
+        // the clock may have been set back
+        const isDue = source.polls && Math.abs(Date.now() - source.state.at) >= source.pause;
         if (!source.running && (isDue || source.state.error)) reload(source);
     }
 }

@@ -2,7 +2,9 @@
 
 /** Appends the parameters that have a value. Not URLSearchParams, which writes a space as "+". */
 export function withQuery(path, parameters = {}) {
-    const pairs = Object.entries(parameters).filter(([, value]) => (value ?? '') !== '').map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+    const pairs = Object.entries(parameters)
+        .filter(([, value]) => (value ?? '') !== '')
+        .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     return pairs.length > 0 ? `${path}?${pairs.join('&')}` : path;
 }
 

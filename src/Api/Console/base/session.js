@@ -1,4 +1,5 @@
-// The caller's API key, and what it permits. The server enforces that; the console only leaves out buttons that would be refused.
+// The caller's API key, and what it permits. The server enforces that; the console only leaves out buttons that would
+// be refused.
 import { useKey } from './api.js';
 import { bytesIn, startsWith } from './bytes.js';
 import { forgetSources, paint, watch } from './live.js';
@@ -16,7 +17,10 @@ export const may = role => ROLES.indexOf(caller.role) >= ROLES.indexOf(role);
 export const seesCluster = () => caller.keyspaces === null;
 
 /** The prefixes that the caller can use in a keyspace. */
-export const scopesIn = keyspace => (caller.keyspaces ?? [{ name: keyspace }]).filter(scope => scope.name === keyspace).map(scope => bytesIn(scope, 'prefix'));
+export const scopesIn = keyspace =>
+    (caller.keyspaces ?? [{ name: keyspace }])
+        .filter(scope => scope.name === keyspace)
+        .map(scope => bytesIn(scope, 'prefix'));
 export const covers = (keyspace, key) => scopesIn(keyspace).some(prefix => startsWith(key, prefix));
 
 /** An API key never changes, so one answer is enough. */

@@ -21,15 +21,21 @@ export function healthOf({ replicas, configuration }) {
     if (replicas.every(replica => replica.state === 'unreachable')) return 'unknown';
     const working = new Set(replicas.filter(works).map(replica => replica.node));
     const hasMajority = members => members.filter(member => working.has(member.node)).length > members.length / 2;
-    // Readers, and a replica that a move is still filling, do not vote. While the voters change, the old and the new ones each need a majority.
+    // Readers, and a replica that a move is still filling, do not vote. While the voters change, the old and the new
+    // ones each need a majority.
     const voters = configuration?.voters.length ? configuration.voters : replicas.filter(replica => !isReader(replica));
     if (!hasMajority(voters) || (configuration?.joint && !hasMajority(configuration.outgoing))) return 'unavailable';
     return replicas.every(works) ? 'healthy' : 'under-replicated';
 }
 
 export function explain(range) {
-    const causes = range.replicas.filter(replica => !works(replica))
-        .map(({ node, state, role }) => state === 'unreachable' ? `${node} does not answer` : `the ${role === 'reader' ? role : 'replica'} on ${node} is ${words(state)}`);
+    const causes = range.replicas
+        .filter(replica => !works(replica))
+        .map(({ node, state, role }) =>
+            state === 'unreachable'
+                ? `${node} does not answer`
+                : `the ${role === 'reader' ? role : 'replica'} on ${node} is ${words(state)}`,
+        );
     return `${CONSEQUENCES[range.health]}${causes.length > 0 ? `: ${listed(causes)}` : ''}.`;
 }
 
@@ -41,4 +47,6 @@ export function leaderOf(range) {
 
 /** Null if the lag of a replica is not known. The API reports 0 then. */
 export const lagOf = (range, replicas = range.replicas) =>
-    range.leader && replicas.every(replica => replica.state !== 'unreachable') ? Math.max(...replicas.map(replica => replica.lag)) : null;
+    range.leader && replicas.every(replica => replica.state !== 'unreachable')
+        ? Math.max(...replicas.map(replica => replica.lag))
+        : null;

@@ -29,46 +29,86 @@ export function recordHeat(ranges) {
     samples = [...samples.filter(sample => at - sample.from <= MAX_SPAN_MILLISECONDS), { from, at, rates }];
 }
 
-const busiest = (ranges, rateOf) => ranges.reduce((best, range) => rateOf(range) > rateOf(best) ? range : best);
+const busiest = (ranges, rateOf) => ranges.reduce((best, range) => (rateOf(range) > rateOf(best) ? range : best));
 
 export function heatMap(allRanges) {
-    const ranges = allRanges.map(range => ({ ...range, peak: Math.max(...samples.map(sample => sample.rates.get(range.id) ?? 0)) }));
+    const ranges = allRanges.map(range => ({
+        ...range,
+        peak: Math.max(...samples.map(sample => sample.rates.get(range.id) ?? 0)),
+    }));
     const active = ranges.filter(range => range.peak > 0).sort((left, right) => right.peak - left.peak);
-    if (active.length === 0) return empty('No range of a strong keyspace has had requests since you opened the console.');
+    if (active.length === 0)
+        return empty('No range of a strong keyspace has had requests since you opened the console.');
     const keyspaces = [...new Set(active.map(range => range.keyspace))].slice(0, MAX_KEYSPACES);
     const end = samples.at(-1).at;
     const scale = { peak: active[0].peak, end, span: Math.max(end - samples[0].from, MIN_SPAN_MILLISECONDS) };
     return [
-        h('div.heat',
-            keyspaces.map(keyspace => band(keyspace, ranges.filter(range => range.keyspace === keyspace), scale)),
-            h('div.axis',
+        h(
+            'div.heat',
+            keyspaces.map(keyspace =>
+                band(
+                    keyspace,
+                    ranges.filter(range => range.keyspace === keyspace),
+                    scale,
+                ),
+            ),
+            h(
+                'div.axis',
                 h('span', `${duration(scale.span / 1000)} ago`),
-                h('span.legend', '0', Array.from({ length: LEVELS + 1 }, (_, level) => h(`i.heat-${level}`)), rate(scale.peak)),
-                h('span', 'now'))),
-        note('Requests a second in the busiest strong keyspaces. Each row is a range, in the order of the keys. Hatched: the console was not watching.'),
+                h(
+                    'span.legend',
+                    '0',
+                    Array.from({ length: LEVELS + 1 }, (_, level) => h(`i.heat-${level}`)),
+                    rate(scale.peak),
+                ),
+                h('span', 'now'),
+            ),
+        ),
+        note(
+            'Requests a second in the busiest strong keyspaces. Each row is a range, in the order of the keys. ' +
+                'Hatched: the console was not watching.',
+        ),
     ];
 }
 
 function band(keyspace, ranges, { peak, end, span }) {
     ranges.sort((left, right) => compare(bytesIn(left, 'start'), bytesIn(right, 'start')));
     const perRow = Math.ceil(ranges.length / MAX_ROWS);
-    const rows = Array.from({ length: Math.ceil(ranges.length / perRow) }, (_, row) => ranges.slice(row * perRow, (row + 1) * perRow));
+    const rows = Array.from({ length: Math.ceil(ranges.length / perRow) }, (_, row) =>
+        ranges.slice(row * perRow, (row + 1) * perRow),
+    );
     const hottest = busiest(ranges, range => range.peak);
-    const cells = samples.map(sample => rows.map((row, y) => {
-        const rateOf = range => sample.rates.get(range.id) ?? 0;
-        const range = busiest(row, rateOf);
-        return svg('a', { href: link('ranges', { id: range.id }), tabindex: -1 },
-            svg(`rect.heat-${Math.ceil(LEVELS * rateOf(range) / peak)}`, { x: sample.from - end + span, width: sample.at - sample.from, y, height: 1 },
-                svg('title', `Range ${range.id}: ${rate(rateOf(range))} at ${timeOfDay(sample.at)}`)));
-    }));
+    const cells = samples.map(sample =>
+        rows.map((row, y) => {
+            const rateOf = range => sample.rates.get(range.id) ?? 0;
+            const range = busiest(row, rateOf);
+            return svg(
+                'a',
+                { href: link('ranges', { id: range.id }), tabindex: -1 },
+                svg(
+                    `rect.heat-${Math.ceil((LEVELS * rateOf(range)) / peak)}`,
+                    { x: sample.from - end + span, width: sample.at - sample.from, y, height: 1 },
+                    svg('title', `Range ${range.id}: ${rate(rateOf(range))} at ${timeOfDay(sample.at)}`),
+                ),
+            );
+        }),
+    );
     return [
-        h('div', h('strong', text(keyspace)), note('peak ', to('ranges', { id: hottest.id }, `${rate(hottest.peak)} in range ${hottest.id}`))),
-        svg('svg', {
-            viewBox: `0 0 ${span} ${rows.length}`,
-            preserveAspectRatio: 'none',
-            height: Math.max(rows.length * ROW_PIXELS, MIN_BAND_PIXELS),
-            role: 'img',
-            'aria-label': `Heat of ${count(ranges.length, 'range')} of ${keyspace}`,
-        }, cells),
+        h(
+            'div',
+            h('strong', text(keyspace)),
+            note('peak ', to('ranges', { id: hottest.id }, `${rate(hottest.peak)} in range ${hottest.id}`)),
+        ),
+        svg(
+            'svg',
+            {
+                viewBox: `0 0 ${span} ${rows.length}`,
+                preserveAspectRatio: 'none',
+                height: Math.max(rows.length * ROW_PIXELS, MIN_BAND_PIXELS),
+                role: 'img',
+                'aria-label': `Heat of ${count(ranges.length, 'range')} of ${keyspace}`,
+            },
+            cells,
+        ),
     ];
 }

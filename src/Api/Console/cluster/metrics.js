@@ -4,15 +4,30 @@ export const METRIC = 'graindb_operation_duration_seconds';
 const WINDOW_MILLISECONDS = 62_000;
 const QUANTILE = 0.99;
 /** The codes of ErrorTable.cs that are not the caller's fault. */
-const FAILURES = new Set(['unavailable', 'outcome_unknown', 'overloaded', 'internal', 'corruption', 'region_unreachable']);
+const FAILURES = new Set([
+    'unavailable',
+    'outcome_unknown',
+    'overloaded',
+    'internal',
+    'corruption',
+    'region_unreachable',
+]);
 /** Callers can ask the first three to wait, and the overview itself lists sagas. */
 const LEFT_OUT = new Set(['saga_find', 'saga_history', 'order_get', 'saga_list']);
 
 function parseBuckets(exposition) {
     const buckets = new Map();
     for (const [, labels, value] of exposition.matchAll(new RegExp(`^${METRIC}_bucket\\{(.*?)\\} (\\S+)`, 'gm'))) {
-        const { operation, code, le } = Object.fromEntries(Array.from(labels.matchAll(/(\w+)="([^"]*)"/g), match => match.slice(1)));
-        if (!LEFT_OUT.has(operation)) buckets.set(labels, { operation, code, bound: le === '+Inf' ? Infinity : Number(le), count: Number(value) });
+        const { operation, code, le } = Object.fromEntries(
+            Array.from(labels.matchAll(/(\w+)="([^"]*)"/g), match => match.slice(1)),
+        );
+        if (!LEFT_OUT.has(operation))
+            buckets.set(labels, {
+                operation,
+                code,
+                bound: le === '+Inf' ? Infinity : Number(le),
+                count: Number(value),
+            });
     }
     return buckets;
 }
@@ -33,9 +48,18 @@ function summarize(buckets) {
 export function addReading(previous, exposition, at) {
     const buckets = parseBuckets(exposition);
     // Counters that went down belong to a process that has restarted since.
-    const isComparable = reading => [...reading.buckets].every(([labels, { count }]) => buckets.get(labels)?.count >= count);
-    const readings = [...(previous?.readings ?? []).filter(reading => at - reading.at <= WINDOW_MILLISECONDS && isComparable(reading)), { at, buckets }];
-    const recent = [...buckets].map(([labels, bucket]) => ({ ...bucket, count: bucket.count - (readings[0].buckets.get(labels)?.count ?? 0) }));
+    const isComparable = reading =>
+        [...reading.buckets].every(([labels, { count }]) => buckets.get(labels)?.count >= count);
+    const readings = [
+        ...(previous?.readings ?? []).filter(
+            reading => at - reading.at <= WINDOW_MILLISECONDS && isComparable(reading),
+        ),
+        { at, buckets },
+    ];
+    const recent = [...buckets].map(([labels, bucket]) => ({
+        ...bucket,
+        count: bucket.count - (readings[0].buckets.get(labels)?.count ?? 0),
+    }));
     const names = [...new Set(recent.filter(bucket => bucket.count > 0).map(bucket => bucket.operation))].sort();
     return {
         readings,

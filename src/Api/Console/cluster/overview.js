@@ -17,15 +17,24 @@ import { CUT_OFF, verdictOf } from './verdict.js';
 
 const MAX_SHOWN_ROWS = 3;
 
-const watchRequests = () => watch('requests', async previous => addReading(previous, await (await request('GET', '/metrics')).text(), Date.now()));
-const latency = p99 => p99 === null ? UNKNOWN : p99 === Infinity ? '> 60 s' : `≤\u00a0${duration(p99)}`;
-const windowOf = requests => requests?.seconds ? `last ${duration(requests.seconds)}` : 'measuring';
+const watchRequests = () =>
+    watch('requests', async previous =>
+        addReading(previous, await (await request('GET', '/metrics')).text(), Date.now()),
+    );
+const latency = p99 => (p99 === null ? UNKNOWN : p99 === Infinity ? '> 60 s' : `≤\u00a0${duration(p99)}`);
+const windowOf = requests => (requests?.seconds ? `last ${duration(requests.seconds)}` : 'measuring');
 
 export function overviewPage({ list }) {
     const requests = watchRequests();
     if (list === 'requests') return [heading('Requests'), requestsCard(requests)];
     if (list === 'operations') return [heading('Operations'), operationsCard(Infinity)];
-    const sources = { nodes: watchNodes(), ranges: watchRanges(), stuck: watchSagas({ status: 'stuck' }), operations: watchOperations(), requests };
+    const sources = {
+        nodes: watchNodes(),
+        ranges: watchRanges(),
+        stuck: watchSagas({ status: 'stuck' }),
+        operations: watchOperations(),
+        requests,
+    };
     const watched = watchRegionsOf(sources.nodes);
     const regions = watched?.value?.length > 1 ? watched.value : null;
     const isAlone = sources.nodes.error && regions && isCutOff(regions);
@@ -33,8 +42,16 @@ export function overviewPage({ list }) {
     const error = Object.values(sources).find(source => source.error)?.error;
     const stuck = sources.stuck.value?.items ?? [];
     return [
-        h(`div.verdict.${tone}`, { 'aria-live': 'polite' }, h('h1', sentence), error && h('p', isAlone ? CUT_OFF : fullText(error.message))),
-        tiles(isAlone ? { ...sources, nodes: { value: regions.flatMap(region => region.nodes) } } : sources, isAlone ? 'regions' : 'ring'),
+        h(
+            `div.verdict.${tone}`,
+            { 'aria-live': 'polite' },
+            h('h1', sentence),
+            error && h('p', isAlone ? CUT_OFF : fullText(error.message)),
+        ),
+        tiles(
+            isAlone ? { ...sources, nodes: { value: regions.flatMap(region => region.nodes) } } : sources,
+            isAlone ? 'regions' : 'ring',
+        ),
         h('div.halves', isAlone ? knownNodesCard(regions) : nodesCard(), requestsCard(requests)),
         regions && lagCard(regions),
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
@@ -45,18 +62,41 @@ export function overviewPage({ list }) {
 function tiles({ nodes, ranges, stuck, operations, requests }, nodesPage) {
     const counted = (found, tone) => [number(found), found > 0 ? tone : 'plain'];
     const requestList = link('overview', { list: 'requests' });
-    return h('div.tiles',
-        tile('Nodes up', link(nodesPage), nodesPage === 'ring' ? '/v1/nodes' : '/v1/regions', nodes,
-            all => [`${all.filter(node => node.live).length} of ${all.length}`, all.every(node => node.live) ? 'good' : 'bad']),
+    return h(
+        'div.tiles',
+        tile('Nodes up', link(nodesPage), nodesPage === 'ring' ? '/v1/nodes' : '/v1/regions', nodes, all => [
+            `${all.filter(node => node.live).length} of ${all.length}`,
+            all.every(node => node.live) ? 'good' : 'bad',
+        ]),
         ['healthy', 'under-replicated', 'unavailable', 'unknown'].map(health =>
-            tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all => counted(all.filter(range => range.health === health).length, HEALTH[health]))),
-        tile('Stuck sagas', link('sagas', { group: 'stuck' }), '/v1/sagas?status=stuck', stuck,
-            ({ items, cursor, region }) => cursor || region ? [`${cursor ? '≥ ' : ''}${items.length}${region ? ` in ${region}` : ''}`, 'warn'] : counted(items.length, 'warn')),
-        tile('Operations under way', link('overview', { list: 'operations' }), '/v1/operations', operations,
-            all => counted(all.filter(operation => operation.state === 'running').length, 'plain')),
-        tile(`Requests here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.requests : null, 'plain')),
-        tile(`p99 here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total }) => [latency(total.p99), 'plain']),
-        tile(`Errors here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) => counted(seconds ? total.errors : null, 'warn')));
+            tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all =>
+                counted(all.filter(range => range.health === health).length, HEALTH[health]),
+            ),
+        ),
+        tile(
+            'Stuck sagas',
+            link('sagas', { group: 'stuck' }),
+            '/v1/sagas?status=stuck',
+            stuck,
+            ({ items, cursor, region }) =>
+                cursor || region
+                    ? [`${cursor ? '≥ ' : ''}${items.length}${region ? ` in ${region}` : ''}`, 'warn']
+                    : counted(items.length, 'warn'),
+        ),
+        tile('Operations under way', link('overview', { list: 'operations' }), '/v1/operations', operations, all =>
+            counted(all.filter(operation => operation.state === 'running').length, 'plain'),
+        ),
+        tile(`Requests here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) =>
+            counted(seconds ? total.requests : null, 'plain'),
+        ),
+        tile(`p99 here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total }) => [
+            latency(total.p99),
+            'plain',
+        ]),
+        tile(`Errors here, ${windowOf(requests.value)}`, requestList, METRIC, requests, ({ total, seconds }) =>
+            counted(seconds ? total.errors : null, 'warn'),
+        ),
+    );
 }
 
 function tile(label, href, metric, source, read) {
@@ -64,12 +104,23 @@ function tile(label, href, metric, source, read) {
     return h(`a.tile.${tone}`, { href }, h('span', label), h('strong', figure), h('code', { title: metric }, metric));
 }
 
-const requestsCard = source => card('Requests here', loaded(source, requests => [
-    table(requests.operations, [
-        { title: 'Operation', cell: row => row.name },
-        { title: 'Requests', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.requests) },
-        { title: 'p99', kind: 'number', metric: `${METRIC}_bucket`, cell: row => latency(row.p99) },
-        { title: 'Errors', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.errors) },
-    ], requests.seconds ? 'No requests for data.' : 'The first figures come in a few seconds.'),
-    note(`Only requests to ${location.host}, ${windowOf(requests)}. A missing key or a failed condition is no error.`),
-]));
+const requestsCard = source =>
+    card(
+        'Requests here',
+        loaded(source, requests => [
+            table(
+                requests.operations,
+                [
+                    { title: 'Operation', cell: row => row.name },
+                    { title: 'Requests', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.requests) },
+                    { title: 'p99', kind: 'number', metric: `${METRIC}_bucket`, cell: row => latency(row.p99) },
+                    { title: 'Errors', kind: 'number', metric: `${METRIC}_count`, cell: row => number(row.errors) },
+                ],
+                requests.seconds ? 'No requests for data.' : 'The first figures come in a few seconds.',
+            ),
+            note(
+                `Only requests to ${location.host}, ${windowOf(requests)}. ` +
+                    'A missing key or a failed condition is no error.',
+            ),
+        ]),
+    );

@@ -22,29 +22,43 @@ function show(next) {
     paint();
 }
 
-export const planCard = ring => card('Plan',
-    h('div.stack', currentPlan() ? preview() : h('p.muted', 'See what another weight, one node more or one less would move, before anything moves.')),
-    h('div.row',
-        button(plan ? 'Plan again' : 'Plan a change', () => askForChange(ring)),
-        plan && button('Discard', () => show(null)),
-        plan?.change.add.length === 0 && h('button.primary', { onclick: commit }, 'Commit plan')));
+export const planCard = ring =>
+    card(
+        'Plan',
+        h(
+            'div.stack',
+            currentPlan()
+                ? preview()
+                : h('p.muted', 'See what another weight, one node more or one less would move, before anything moves.'),
+        ),
+        h(
+            'div.row',
+            button(plan ? 'Plan again' : 'Plan a change', () => askForChange(ring)),
+            plan && button('Discard', () => show(null)),
+            plan?.change.add.length === 0 && h('button.primary', { onclick: commit }, 'Commit plan'),
+        ),
+    );
 
 function cost() {
     if (plan.moves.length === 0) return 'No data moves. Leaders may change.';
     const copies = plan.moves.filter(move => move.to);
-    const bytes = `${copies.some(move => move.bytes === null) ? 'at least ' : ''}${size(copies.reduce((sum, move) => sum + move.bytes, 0))}`;
-    return `${count(plan.moves.length, 'replica moves', 'replicas move')}: ${bytes} in about ${duration(plan.forecastSeconds)}.`;
+    const atLeast = copies.some(move => move.bytes === null) ? 'at least ' : '';
+    const bytes = `${atLeast}${size(copies.reduce((sum, move) => sum + move.bytes, 0))}`;
+    const moves = count(plan.moves.length, 'replica moves', 'replicas move');
+    return `${moves}: ${bytes} in about ${duration(plan.forecastSeconds)}.`;
 }
 
 const preview = () => [
     h('strong', cost()),
-    plan.pairs.length > 0 && table(plan.pairs, [
-        { title: 'From', cell: pair => pair.from ?? UNKNOWN },
-        { title: 'To', cell: pair => pair.to ?? UNKNOWN },
-        { title: 'Ranges', kind: 'number', cell: pair => number(pair.ranges) },
-        { title: 'Size', kind: 'number', cell: pair => size(pair.bytes) },
-    ]),
-    plan.change.add.length > 0 && note('A plan that adds a node is only a preview. Start the node, and it gets its share.'),
+    plan.pairs.length > 0 &&
+        table(plan.pairs, [
+            { title: 'From', cell: pair => pair.from ?? UNKNOWN },
+            { title: 'To', cell: pair => pair.to ?? UNKNOWN },
+            { title: 'Ranges', kind: 'number', cell: pair => number(pair.ranges) },
+            { title: 'Size', kind: 'number', cell: pair => size(pair.bytes) },
+        ]),
+    plan.change.add.length > 0 &&
+        note('A plan that adds a node is only a preview. Start the node, and it gets its share.'),
 ];
 
 function askForChange(ring) {
@@ -53,11 +67,32 @@ function askForChange(ring) {
         title: 'Plan a change',
         explanation: 'A node gets ranges and leaders by its weight. Nothing changes until you commit the plan.',
         fields: [
-            h('div.row', nodes.map(({ name, weight }) =>
-                field(`Weight of ${name}`, { name: `weight ${name}`, type: 'number', step: 'any', min: 0, max: MAX_WEIGHT, value: weight, required: true }))),
-            choice('Remove a node for good', { name: 'removed', none: 'none' }, nodes.map(node => node.name)),
+            h(
+                'div.row',
+                nodes.map(({ name, weight }) =>
+                    field(`Weight of ${name}`, {
+                        name: `weight ${name}`,
+                        type: 'number',
+                        step: 'any',
+                        min: 0,
+                        max: MAX_WEIGHT,
+                        value: weight,
+                        required: true,
+                    }),
+                ),
+            ),
+            choice(
+                'Remove a node for good',
+                { name: 'removed', none: 'none' },
+                nodes.map(node => node.name),
+            ),
             field('Add a node with this name', { name: 'added' }),
-            ring.regions.length > 1 && choice('In the region', { name: 'region' }, ring.regions.map(region => region.name)),
+            ring.regions.length > 1 &&
+                choice(
+                    'In the region',
+                    { name: 'region' },
+                    ring.regions.map(region => region.name),
+                ),
         ],
         verb: 'Preview',
         async run({ added, region = ring.regions[0].name, removed, ...values }) {
@@ -65,16 +100,21 @@ function askForChange(ring) {
             const change = {
                 add: added ? [{ name: added, region }] : [],
                 remove: removed ? [removed] : [],
-                weights: Object.fromEntries(nodes.filter(node => weightOf(node) !== node.weight).map(node => [node.name, weightOf(node)])),
+                weights: Object.fromEntries(
+                    nodes.filter(node => weightOf(node) !== node.weight).map(node => [node.name, weightOf(node)]),
+                ),
             };
-            show({ caller, ...await send('POST', '/v1/ring/plan', change), change });
+            show({ caller, ...(await send('POST', '/v1/ring/plan', change)), change });
         },
     });
 }
 
 function commit() {
     const { id, change } = plan;
-    const effects = [...Object.entries(change.weights).map(([name, weight]) => `${name} gets weight ${weight}`), ...change.remove.map(name => `${name} leaves for good`)];
+    const effects = [
+        ...Object.entries(change.weights).map(([name, weight]) => `${name} gets weight ${weight}`),
+        ...change.remove.map(name => `${name} leaves for good`),
+    ];
     ask({
         title: 'Commit this plan?',
         explanation: [effects.length > 0 && `${listed(effects)}. `, cost()],

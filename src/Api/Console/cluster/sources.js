@@ -9,10 +9,12 @@ export const watchRegions = () => watch('regions', async () => (await get('/v1/r
 export const watchOperations = () => watch('operations', async () => (await get('/v1/operations')).operations);
 
 /** Watches the regions unless the nodes are known to be in one. */
-export const watchRegionsOf = nodes => nodes.error || new Set(nodes.value?.map(node => node.region)).size > 1 ? watchRegions() : undefined;
+export const watchRegionsOf = nodes =>
+    nodes.error || new Set(nodes.value?.map(node => node.region)).size > 1 ? watchRegions() : undefined;
 
-export const watchRanges = () => watch('ranges', async () => {
-    const { ranges } = await get('/v1/ranges');
-    recordHeat(ranges);
-    return ranges.map(range => ({ ...range, health: healthOf(range) }));
-});
+export const watchRanges = () =>
+    watch('ranges', async () => {
+        const { ranges } = await get('/v1/ranges');
+        recordHeat(ranges);
+        return ranges.map(range => ({ ...range, health: healthOf(range) }));
+    });

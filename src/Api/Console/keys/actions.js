@@ -1,4 +1,5 @@
-// What a person can do to a key. Every write carries the condition of the entry that was on the screen when its dialog opened.
+// What a person can do to a key. Every write carries the condition of the entry that was on the screen when its dialog
+// opened.
 import { request } from '../base/api.js';
 import { hexOf, utf8 } from '../base/bytes.js';
 import { announce, ask } from '../base/dialog.js';
@@ -10,12 +11,14 @@ import { isJsonType, textOf, valueView } from './value.js';
 
 const DOWNLOAD_SECONDS = 60;
 
-const promiseOf = condition => condition['If-Match'] || condition['If-None-Match']
-    ? 'This fails if somebody has changed the key since you saw it.'
-    : 'This replaces only the values that you saw.';
+const promiseOf = condition =>
+    condition['If-Match'] || condition['If-None-Match']
+        ? 'This fails if somebody has changed the key since you saw it.'
+        : 'This replaces only the values that you saw.';
 
 function explainMismatch(error) {
-    if (error.code === 'version_mismatch') error.message = 'Somebody has changed the key since you saw it. Go back to see the new value.';
+    if (error.code === 'version_mismatch')
+        error.message = 'Somebody has changed the key since you saw it. Go back to see the new value.';
     throw error;
 }
 
@@ -25,7 +28,9 @@ function parseHex(typed) {
     return Uint8Array.from(digits.match(/../g) ?? [], pair => parseInt(pair, 16));
 }
 
-/** A text area turns every line break into LF. So it gets text with only LF or only CR LF, and everything else as hex. */
+/**
+ * A text area turns every line break into LF. So it gets text with only LF or only CR LF, and everything else as hex.
+ */
 function editorFor(bytes) {
     const content = textOf(bytes);
     const lineBreak = content?.includes('\r') ? '\r\n' : '\n';
@@ -40,33 +45,39 @@ export function edit(keyspace, key, condition, value = { bytes: utf8(''), conten
     ask({
         title: ['Write ', text(key)],
         explanation: [promiseOf(condition), value.expiresAt && ' The key keeps its expiry.'],
-        fields: [area(label, { name: 'typed' }, content), field('Media type', { name: 'contentType', value: value.contentType, required: true })],
+        fields: [
+            area(label, { name: 'typed' }, content),
+            field('Media type', { name: 'contentType', value: value.contentType, required: true }),
+        ],
         verb: 'Save',
         async run({ typed, contentType }) {
             const bytes = parse(typed);
-            if (isJsonType(contentType) && !isJson(new TextDecoder().decode(bytes))) throw new Error('The value is not valid JSON. Correct it, or change the media type.');
+            if (isJsonType(contentType) && !isJson(new TextDecoder().decode(bytes)))
+                throw new Error('The value is not valid JSON. Correct it, or change the media type.');
             await put(keyspace, key, { ...value, bytes, contentType }, condition).catch(explainMismatch);
         },
         done: 'Saved.',
     });
 }
 
-export const keep = (keyspace, key, condition, value) => ask({
-    title: ['Keep this value of ', text(key), '?'],
-    explanation: promiseOf(condition),
-    fields: valueView(value),
-    verb: 'Keep',
-    run: () => put(keyspace, key, value, condition),
-    done: 'The siblings are resolved.',
-});
+export const keep = (keyspace, key, condition, value) =>
+    ask({
+        title: ['Keep this value of ', text(key), '?'],
+        explanation: promiseOf(condition),
+        fields: valueView(value),
+        verb: 'Keep',
+        run: () => put(keyspace, key, value, condition),
+        done: 'The siblings are resolved.',
+    });
 
-export const erase = (keyspace, key, condition) => ask({
-    title: ['Delete ', text(key), '?'],
-    explanation: promiseOf(condition),
-    verb: 'Delete',
-    run: () => remove(keyspace, key, condition).catch(explainMismatch),
-    done: 'Deleted.',
-});
+export const erase = (keyspace, key, condition) =>
+    ask({
+        title: ['Delete ', text(key), '?'],
+        explanation: promiseOf(condition),
+        verb: 'Delete',
+        run: () => remove(keyspace, key, condition).catch(explainMismatch),
+        done: 'Deleted.',
+    });
 
 export async function download(keyspace, key, asOf) {
     try {

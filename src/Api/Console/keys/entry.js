@@ -13,61 +13,116 @@ export function entryCards({ family, conflict }, parameters) {
     const { keyspace, key, asOf, at } = parameters;
     const isStrong = family === 'strong';
     const isDataType = conflict?.startsWith('crdt:');
-    const source = isDataType ? watchDataType(keyspace, key) : watchEntry(keyspace, key, { asOf: at ?? asOf, isStrong });
+    const source = isDataType
+        ? watchDataType(keyspace, key)
+        : watchEntry(keyspace, key, { asOf: at ?? asOf, isStrong });
     const hasAnswered = source.value !== undefined || source.error !== undefined;
     return [
-        h('section.card', { 'aria-label': 'Value', tabindex: -1, 'data-focus': true },
+        h(
+            'section.card',
+            { 'aria-label': 'Value', tabindex: -1, 'data-focus': true },
             h('h2.key', fullText(key)),
             // After the read, because that wakes an idle range and so gives it a leader.
             seesCluster() && hasAnswered && whereabouts(keyspace, key),
-            (at ?? asOf) && h('p.row', badge('warn', 'the past'), h('span', 'As of ', text(at ?? asOf)), to('keys', { ...parameters, asOf: null, at: null }, 'Show the present')),
-            loaded(source, entry => isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf)),
-            !isStrong && source.value?.values?.length > 0 && note('An eventual keyspace keeps no old versions, and does not record who wrote a value.')),
+            (at ?? asOf) &&
+                h(
+                    'p.row',
+                    badge('warn', 'the past'),
+                    h('span', 'As of ', text(at ?? asOf)),
+                    to('keys', { ...parameters, asOf: null, at: null }, 'Show the present'),
+                ),
+            loaded(source, entry => (isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf))),
+            !isStrong &&
+                source.value?.values?.length > 0 &&
+                note('An eventual keyspace keeps no old versions, and does not record who wrote a value.'),
+        ),
         isStrong && hasAnswered && historyCard(parameters, source.value?.values[0]),
     ];
 }
 
 function whereabouts(keyspace, key) {
     const { value, error } = watchLocation(keyspace, key);
-    return h('p.muted', value
-        ? ['In ', to('ranges', { id: value.range }, `range ${value.range}`), value.leader && [', led by ', h('strong', value.leader)], '. ', to('ring', { keyspace, key }, 'Show on the ring')]
-        : fullText(error?.message ?? 'Locating…'));
+    return h(
+        'p.muted',
+        value
+            ? [
+                  'In ',
+                  to('ranges', { id: value.range }, `range ${value.range}`),
+                  value.leader && [', led by ', h('strong', value.leader)],
+                  '. ',
+                  to('ring', { keyspace, key }, 'Show on the ring'),
+              ]
+            : fullText(error?.message ?? 'Locating…'),
+    );
 }
 
 function dataType(entry) {
     if (!entry) return empty('This key does not exist.');
     const bytes = utf8(entry.value);
-    return [valueView({ bytes, length: bytes.length, contentType: 'application/json' }), note(`Data type ${entry.type}. Change it with POST /v1/crdt.`)];
+    return [
+        valueView({ bytes, length: bytes.length, contentType: 'application/json' }),
+        note(`Data type ${entry.type}. Change it with POST /v1/crdt.`),
+    ];
 }
 
 function content({ values, condition }, keyspace, key, asOf) {
     const writes = may('writer') && !asOf;
-    const editButton = (label, value) => writes && value.length <= MAX_SHOWN_BYTES && button(label, () => edit(keyspace, key, condition, value));
+    const editButton = (label, value) =>
+        writes && value.length <= MAX_SHOWN_BYTES && button(label, () => edit(keyspace, key, condition, value));
     if (values.length === 0) {
-        return [empty(asOf ? 'This key did not exist then.' : 'This key does not exist.'), writes && h('div.row', button('Create', () => edit(keyspace, key, condition)))];
+        return [
+            empty(asOf ? 'This key did not exist then.' : 'This key does not exist.'),
+            writes &&
+                h(
+                    'div.row',
+                    button('Create', () => edit(keyspace, key, condition)),
+                ),
+        ];
     }
     if (values.length === 1) {
         const [value] = values;
         return [
             valueView(value),
             details(value),
-            h('div.row', editButton('Edit', value), button('Download', () => download(keyspace, key, asOf)), writes && button('Delete', () => erase(keyspace, key, condition))),
+            h(
+                'div.row',
+                editButton('Edit', value),
+                button('Download', () => download(keyspace, key, asOf)),
+                writes && button('Delete', () => erase(keyspace, key, condition)),
+            ),
         ];
     }
     return [
-        h('p.row', badge('warn', `${values.length} siblings`), 'These writes did not see each other. All stay until a write replaces them.'),
-        h('div.siblings', values.map(value => h('article.stack',
-            valueView(value),
-            details(value, seesCluster() && coordinatorOf(keyspace, key, value)),
-            writes && h('div.row', button('Keep this one', () => keep(keyspace, key, condition, value)), editButton('Edit and keep', value))))),
+        h(
+            'p.row',
+            badge('warn', `${values.length} siblings`),
+            'These writes did not see each other. All stay until a write replaces them.',
+        ),
+        h(
+            'div.siblings',
+            values.map(value =>
+                h(
+                    'article.stack',
+                    valueView(value),
+                    details(value, seesCluster() && coordinatorOf(keyspace, key, value)),
+                    writes &&
+                        h(
+                            'div.row',
+                            button('Keep this one', () => keep(keyspace, key, condition, value)),
+                            editButton('Edit and keep', value),
+                        ),
+                ),
+            ),
+        ),
     ];
 }
 
-const details = (value, coordinator) => facts({
-    Written: timeOfVersion(value.version),
-    'Taken by': coordinator,
-    Version: h('code', value.version),
-    'Media type': text(value.contentType),
-    Size: size(value.length),
-    Expires: value.expiresAt && time(value.expiresAt),
-});
+const details = (value, coordinator) =>
+    facts({
+        Written: timeOfVersion(value.version),
+        'Taken by': coordinator,
+        Version: h('code', value.version),
+        'Media type': text(value.contentType),
+        Size: size(value.length),
+        Expires: value.expiresAt && time(value.expiresAt),
+    });

@@ -6,30 +6,52 @@ import { entryCards } from './entry.js';
 import { watchKeyspaces } from './store.js';
 import { treeCard } from './tree.js';
 
-export const keysPage = parameters => loaded(watchKeyspaces(), keyspaces => {
-    const keyspace = parameters.keyspace ?? (keyspaces.find(each => each.name === 'default') ?? keyspaces[0])?.name;
-    const description = keyspaces.find(each => each.name === keyspace);
-    return [
-        heading('Keys', tabs('Keyspaces', keyspaces.map(({ name }) => ({ label: text(name), href: link('keys', { keyspace: name }), isCurrent: name === keyspace })))),
-        description ? browser(description, { ...parameters, keyspace }) : empty('This keyspace does not exist, or your API key cannot see it.'),
-    ];
-});
+export const keysPage = parameters =>
+    loaded(watchKeyspaces(), keyspaces => {
+        const keyspace = parameters.keyspace ?? (keyspaces.find(each => each.name === 'default') ?? keyspaces[0])?.name;
+        const description = keyspaces.find(each => each.name === keyspace);
+        return [
+            heading(
+                'Keys',
+                tabs(
+                    'Keyspaces',
+                    keyspaces.map(({ name }) => ({
+                        label: text(name),
+                        href: link('keys', { keyspace: name }),
+                        isCurrent: name === keyspace,
+                    })),
+                ),
+            ),
+            description
+                ? browser(description, { ...parameters, keyspace })
+                : empty('This keyspace does not exist, or your API key cannot see it.'),
+        ];
+    });
 
 const browser = (description, parameters) => [
     searchForm(description.family === 'strong', parameters),
-    h('div.browser',
+    h(
+        'div.browser',
         treeCard(description, parameters),
-        parameters.key ? h('div.stack.chosen', entryCards(description, parameters)) : card('Value', empty('Choose a key, or type its name above.'))),
+        parameters.key
+            ? h('div.stack.chosen', entryCards(description, parameters))
+            : card('Value', empty('Choose a key, or type its name above.')),
+    ),
 ];
 
 function searchForm(isStrong, { keyspace, key, prefix, asOf }) {
     function search({ typed, moment, wants }) {
-        const target = wants === 'prefix' ? { prefix: typed } : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
-        go('keys', { keyspace, ...target, asOf: moment?.trim().replace(/ UTC$/, 'Z') }); // accepts times as the console shows them
+        const target =
+            wants === 'prefix' ? { prefix: typed } : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
+        // accepts times as the console shows them
+        go('keys', { keyspace, ...target, asOf: moment?.trim().replace(/ UTC$/, 'Z') });
     }
-    return form(search,
+    return form(
+        search,
         field(isStrong ? 'Key or prefix' : 'Key', { name: 'typed', value: key ?? prefix }),
-        isStrong && field('As of', { name: 'moment', value: asOf, placeholder: 'a version, or 2030-01-31 12:00:00 UTC' }),
+        isStrong &&
+            field('As of', { name: 'moment', value: asOf, placeholder: 'a version, or 2030-01-31 12:00:00 UTC' }),
         h('button.primary', 'Open key'),
-        isStrong && h('button', { name: 'wants', value: 'prefix' }, 'Search by prefix'));
+        isStrong && h('button', { name: 'wants', value: 'prefix' }, 'Search by prefix'),
+    );
 }

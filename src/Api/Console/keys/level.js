@@ -8,7 +8,8 @@ export const SEPARATOR = '/'.charCodeAt(0);
 const PAGE_KEYS = 100;
 const MAX_SCANS = 20;
 
-const scan = (keyspace, query) => get(withQuery(path`/v1/kv/${keyspace}`, { keysOnly: true, limit: PAGE_KEYS, ...query }));
+const scan = (keyspace, query) =>
+    get(withQuery(path`/v1/kv/${keyspace}`, { keysOnly: true, limit: PAGE_KEYS, ...query }));
 
 /** A key, or the folder below the prefix in which it lies. */
 function childOf(prefix, row) {
@@ -17,13 +18,19 @@ function childOf(prefix, row) {
     return end > 0 ? { bytes: key.slice(0, end), isFolder: true } : { bytes: key, isFolder: false };
 }
 
-const distinct = children => [...new Map(children.map(child => [nameOf(child.bytes), child])).values()].sort((left, right) => compare(left.bytes, right.bytes));
+const distinct = children =>
+    [...new Map(children.map(child => [nameOf(child.bytes), child])).values()].sort((left, right) =>
+        compare(left.bytes, right.bytes),
+    );
 
 /** Returns `{ children, next }`. `next` holds the `start` and `cursor` of the following page, if there is one. */
 export async function listLevel({ name, partitioning }, prefix, { asOf, start, cursor }) {
     if (partitioning === 'hash') {
         const page = await scan(name, { prefix64: toBase64(prefix), asOf, cursor });
-        return { children: distinct(page.items.map(row => childOf(prefix, row))), next: page.cursor && { cursor: page.cursor } };
+        return {
+            children: distinct(page.items.map(row => childOf(prefix, row))),
+            next: page.cursor && { cursor: page.cursor },
+        };
     }
     const end = endOfPrefix(prefix);
     let children = [];
@@ -33,7 +40,11 @@ export async function listLevel({ name, partitioning }, prefix, { asOf, start, c
         const found = page.items.map(row => childOf(prefix, row));
         children = distinct([...children, ...found]);
         // Keys are in order here, so the next scan can jump over the rest of a folder.
-        next = page.cursor && (found.at(-1)?.isFolder ? { start: toBase64(endOfPrefix(found.at(-1).bytes)) } : { start: next.start, cursor: page.cursor });
+        next =
+            page.cursor &&
+            (found.at(-1)?.isFolder
+                ? { start: toBase64(endOfPrefix(found.at(-1).bytes)) }
+                : { start: next.start, cursor: page.cursor });
     }
     return { children, next };
 }

@@ -9,10 +9,13 @@ import { withQuery } from '../base/route.js';
 export const MAX_SHOWN_BYTES = 64 * 1024;
 
 /** Always key64, because a path cannot carry every key. */
-export const urlOf = (root, keyspace, key, query) => withQuery(path`/v1/${root}/${keyspace}`, { key64: toBase64(bytesOf(key)), ...query });
+export const urlOf = (root, keyspace, key, query) =>
+    withQuery(path`/v1/${root}/${keyspace}`, { key64: toBase64(bytesOf(key)), ...query });
 
-export const watchKeyspaces = () => watch('keyspaces', async () => (await get('/v1/keyspaces')).keyspaces.filter(keyspace => !keyspace.system));
-export const watchLocation = (keyspace, key) => watch(withQuery('/v1/ring/locate', { keyspace, key64: toBase64(bytesOf(key)) }));
+export const watchKeyspaces = () =>
+    watch('keyspaces', async () => (await get('/v1/keyspaces')).keyspaces.filter(keyspace => !keyspace.system));
+export const watchLocation = (keyspace, key) =>
+    watch(withQuery('/v1/ring/locate', { keyspace, key64: toBase64(bytesOf(key)) }));
 
 /** The node whose replica took the write of a sibling; undefined if that replica is gone, or not known yet. */
 export function coordinatorOf(keyspace, key, { dot }) {
@@ -22,27 +25,41 @@ export function coordinatorOf(keyspace, key, { dot }) {
 }
 
 /**
- * Watches `{ values, condition }`. A missing key has no value, and a key with siblings several. `condition` holds the headers with which a write replaces
- * exactly these values.
+ * Watches `{ values, condition }`. A missing key has no value, and a key with siblings several. `condition` holds the
+ * headers with which a write replaces exactly these values.
  */
 export function watchEntry(keyspace, key, { asOf, isStrong }) {
     const url = urlOf('kv', keyspace, key, { asOf });
-    return watch(url, async previous => {
-        if (previous?.values.length > 1 && await hasSameSiblings(url, previous)) return previous;
-        const known = previous?.condition['If-Match'];
-        const response = await request('GET', url, { accept: [300, 304, 404], headers: known ? { 'If-None-Match': known } : {} });
-        if (response.status === 304) return previous;
-        const values = await readValues(response);
-        const context = response.headers.get('GrainDb-Context');
-        if (!isStrong) return { values, condition: context ? { 'GrainDb-Context': context } : {} };
-        return { values, condition: values.length > 0 ? { 'If-Match': `"${values[0].version}"` } : { 'If-None-Match': '*' } };
-    }, { polls: !asOf });
+    return watch(
+        url,
+        async previous => {
+            if (previous?.values.length > 1 && (await hasSameSiblings(url, previous))) return previous;
+            const known = previous?.condition['If-Match'];
+            const response = await request('GET', url, {
+                accept: [300, 304, 404],
+                headers: known ? { 'If-None-Match': known } : {},
+            });
+            if (response.status === 304) return previous;
+            const values = await readValues(response);
+            const context = response.headers.get('GrainDb-Context');
+            if (!isStrong) return { values, condition: context ? { 'GrainDb-Context': context } : {} };
+            return {
+                values,
+                condition: values.length > 0 ? { 'If-Match': `"${values[0].version}"` } : { 'If-None-Match': '*' },
+            };
+        },
+        { polls: !asOf },
+    );
 }
 
-/** Siblings have no ETag, and may be megabytes. Their context changes with every write, but not when one of them expires. */
+/**
+ * Siblings have no ETag, and may be megabytes. Their context changes with every write, but not when one of them
+ * expires.
+ */
 async function hasSameSiblings(url, { values, condition }) {
     if (values.some(value => Date.parse(value.expiresAt) <= serverNow())) return false;
-    const response = await request('HEAD', url, { accept: [300, 404] }).catch(() => null); // only a GET explains its failure
+    // only a GET explains its failure
+    const response = await request('HEAD', url, { accept: [300, 404] }).catch(() => null);
     return response?.status === 300 && response.headers.get('GrainDb-Context') === condition['GrainDb-Context'];
 }
 
@@ -56,13 +73,15 @@ async function readValues(response) {
     }
     const { headers } = response;
     const bytes = await readBeginning(response.body.getReader());
-    return [{
-        bytes,
-        length: Math.max(Number(headers.get('Content-Length')), bytes.length),
-        contentType: headers.get('Content-Type'),
-        version: headers.get('ETag').split('"')[1],
-        expiresAt: headers.get('GrainDb-Expires-At'),
-    }];
+    return [
+        {
+            bytes,
+            length: Math.max(Number(headers.get('Content-Length')), bytes.length),
+            contentType: headers.get('Content-Type'),
+            version: headers.get('ETag').split('"')[1],
+            expiresAt: headers.get('GrainDb-Expires-At'),
+        },
+    ];
 }
 
 async function readBeginning(reader) {
@@ -77,7 +96,9 @@ async function readBeginning(reader) {
     return new Uint8Array(await new Blob(chunks).arrayBuffer());
 }
 
-/** Watches `{ type, value }` of a counter, set, map or register, with the value as JSON text; null for a missing key. */
+/**
+ * Watches `{ type, value }` of a counter, set, map or register, with the value as JSON text; null for a missing key.
+ */
 export function watchDataType(keyspace, key) {
     const url = urlOf('crdt', keyspace, key);
     return watch(url, async () => {
@@ -89,7 +110,11 @@ export function watchDataType(keyspace, key) {
 /** A PUT without a ttl would remove the expiry, so this sends the time that is left. */
 export function put(keyspace, key, { bytes, contentType, expiresAt }, condition) {
     const ttl = expiresAt && `${Math.max(Math.ceil((Date.parse(expiresAt) - serverNow()) / 1000), 1)}s`;
-    return request('PUT', urlOf('kv', keyspace, key, { ttl }), { body: bytes, headers: { ...condition, 'Content-Type': contentType } });
+    return request('PUT', urlOf('kv', keyspace, key, { ttl }), {
+        body: bytes,
+        headers: { ...condition, 'Content-Type': contentType },
+    });
 }
 
-export const remove = (keyspace, key, condition) => request('DELETE', urlOf('kv', keyspace, key), { headers: condition });
+export const remove = (keyspace, key, condition) =>
+    request('DELETE', urlOf('kv', keyspace, key), { headers: condition });

@@ -21,19 +21,28 @@ export function valueView({ bytes, length, contentType }) {
     if (length === 0) return empty('The value is empty.');
     const text = textOf(bytes.subarray(0, MAX_SHOWN_BYTES), length > MAX_SHOWN_BYTES);
     const shown = text === null ? MAX_HEX_BYTES : MAX_SHOWN_BYTES;
-    return h('div.stack',
-        text === null ? h('pre.hex', { tabindex: 0 }, hexDump(bytes.subarray(0, shown))) : code(isJsonType(contentType) && isJson(text) ? indent(text) : text),
-        length > shown && note(`The first ${size(shown)} of ${size(length)}.`));
+    return h(
+        'div.stack',
+        text === null
+            ? h('pre.hex', { tabindex: 0 }, hexDump(bytes.subarray(0, shown)))
+            : code(isJsonType(contentType) && isJson(text) ? indent(text) : text),
+        length > shown && note(`The first ${size(shown)} of ${size(length)}.`),
+    );
 }
 
 /** The beginning of a value in a row of the API, in one line. */
 export function valuePreview(row) {
     if (row.deleted) return h('span', badge('plain', 'deleted'));
-    return row.value64 ? h('span.muted', `${size(Math.floor(row.value64.length * 3 / 4))}, not text`) : h('code', shortText(row.json ?? row.value));
+    return row.value64
+        ? h('span.muted', `${size(Math.floor((row.value64.length * 3) / 4))}, not text`)
+        : h('code', shortText(row.json ?? row.value));
 }
 
-const hexDump = bytes => Array.from({ length: Math.ceil(bytes.length / BYTES_PER_LINE) }, (_, index) => {
-    const offset = index * BYTES_PER_LINE;
-    const line = bytes.subarray(offset, offset + BYTES_PER_LINE);
-    return `${offset.toString(16).padStart(4, '0')}  ${Array.from(line, hexOf).join(' ').padEnd(3 * BYTES_PER_LINE)} ${String.fromCharCode(...line).replace(/[^ -~]/g, '.')}`;
-}).join('\n');
+const hexDump = bytes =>
+    Array.from({ length: Math.ceil(bytes.length / BYTES_PER_LINE) }, (_, index) => {
+        const offset = index * BYTES_PER_LINE;
+        const line = bytes.subarray(offset, offset + BYTES_PER_LINE);
+        return `${offset.toString(16).padStart(4, '0')}  ${Array.from(line, hexOf)
+            .join(' ')
+            .padEnd(3 * BYTES_PER_LINE)} ${String.fromCharCode(...line).replace(/[^ -~]/g, '.')}`;
+    }).join('\n');

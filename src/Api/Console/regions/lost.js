@@ -13,24 +13,55 @@ const PAGE_WRITES = 20;
 /** The list comes with its values. */
 const PAUSE_MILLISECONDS = 25_000;
 
-export const lostCard = ({ lost, cursor }) => h('section.card', { 'aria-label': 'Lost writes', tabindex: lost && -1, 'data-focus': Boolean(lost) },
-    h('h2', 'Writes that forced failovers have lost'),
-    loaded(watchKeyspaces(), keyspaces => form(values => go('regions', values),
-        choice('Keyspace', { name: 'lost', value: lost }, keyspaces.filter(keyspace => keyspace.family === 'strong').map(keyspace => keyspace.name)),
-        h('button', 'List'))),
-    lost && list(lost, cursor));
+export const lostCard = ({ lost, cursor }) =>
+    h(
+        'section.card',
+        { 'aria-label': 'Lost writes', tabindex: lost && -1, 'data-focus': Boolean(lost) },
+        h('h2', 'Writes that forced failovers have lost'),
+        loaded(watchKeyspaces(), keyspaces =>
+            form(
+                values => go('regions', values),
+                choice(
+                    'Keyspace',
+                    { name: 'lost', value: lost },
+                    keyspaces.filter(keyspace => keyspace.family === 'strong').map(keyspace => keyspace.name),
+                ),
+                h('button', 'List'),
+            ),
+        ),
+        lost && list(lost, cursor),
+    );
 
 function list(keyspace, cursor) {
     const url = withQuery('/v1/conflicts', { keyspace, cursor, limit: PAGE_WRITES });
-    return loaded(watch(url, () => get(url, ['json']), { pause: PAUSE_MILLISECONDS }), page => [
-        page.missing.length > 0 && problem(`The list may be incomplete. It lacks what only ${listed(page.missing)} can tell.`),
-        table(page.conflicts, [
-            { title: 'Key', cell: write => keyLink(keyspace, nameOf(bytesIn(write, 'key'))) },
-            { title: 'Lost value', kind: 'wide', cell: ({ losers: [loser] }) => [valuePreview(loser), loser.undecided && [' ', badge('warn', 'its transaction was undecided')]] },
-            { title: 'Written', kind: 'number', cell: write => exactTime(write.at) },
-        ], 'No lost write is known in this keyspace.'),
-        h('p.row', cursor && to('regions', { lost: keyspace }, 'First page'), page.cursor && to('regions', { lost: keyspace, cursor: page.cursor }, 'Next page')),
-    ]);
+    return loaded(
+        watch(url, () => get(url, ['json']), { pause: PAUSE_MILLISECONDS }),
+        page => [
+            page.missing.length > 0 &&
+                problem(`The list may be incomplete. It lacks what only ${listed(page.missing)} can tell.`),
+            table(
+                page.conflicts,
+                [
+                    { title: 'Key', cell: write => keyLink(keyspace, nameOf(bytesIn(write, 'key'))) },
+                    {
+                        title: 'Lost value',
+                        kind: 'wide',
+                        cell: ({ losers: [loser] }) => [
+                            valuePreview(loser),
+                            loser.undecided && [' ', badge('warn', 'its transaction was undecided')],
+                        ],
+                    },
+                    { title: 'Written', kind: 'number', cell: write => exactTime(write.at) },
+                ],
+                'No lost write is known in this keyspace.',
+            ),
+            h(
+                'p.row',
+                cursor && to('regions', { lost: keyspace }, 'First page'),
+                page.cursor && to('regions', { lost: keyspace, cursor: page.cursor }, 'Next page'),
+            ),
+        ],
+    );
 }
 
 const keyLink = (keyspace, key) => to('keys', { keyspace, key }, text(key));

@@ -23,14 +23,20 @@ export const isBackward = saga => saga.status === 'compensating' || saga.status 
 export function sagaButtons(saga) {
     if (saga.endedAt) return null;
     const canTurnBack = !saga.pastPivot && !isBackward(saga);
-    return [may('operator') && action(saga, saga.paused ? 'resume' : 'pause'), may('writer') && canTurnBack && action(saga, 'cancel'), may('operator') && action(saga, 'close')];
+    return [
+        may('operator') && action(saga, saga.paused ? 'resume' : 'pause'),
+        may('writer') && canTurnBack && action(saga, 'cancel'),
+        may('operator') && action(saga, 'close'),
+    ];
 }
 
 export function stepButtons(saga, step) {
     const isStuckHere = isStuck(saga) && saga.step === step.name;
     const isOpen = step.status === 'scheduled' || (step.status === 'notStarted' && isStuckHere);
     const isUndoing = step.status === 'undoing';
-    const possible = isBackward(saga) ? { retry: isUndoing, 'mark-undone': isUndoing || isStuckHere } : { retry: isOpen, skip: isOpen };
+    const possible = isBackward(saga)
+        ? { retry: isUndoing, 'mark-undone': isUndoing || isStuckHere }
+        : { retry: isOpen, skip: isOpen };
     return [
         step.waitsFor && !isBackward(saga) && button('Send signal', () => signal(saga, step.waitsFor)),
         may('operator') && Object.keys(possible).map(route => possible[route] && action(saga, route, step.name)),
@@ -44,29 +50,37 @@ function checked(json) {
 
 function action({ id }, route, step) {
     const [verb, explanation] = ACTIONS[route];
-    return button(verb, () => ask({
-        title: [`${verb}: `, step && [text(step), ' of '], text(id)],
-        explanation: `${explanation} The history keeps your reason and name.`,
-        fields: [
-            field('Reason', { name: 'reason', required: true, pattern: '.*\\S.*', maxlength: MAX_TEXT_LENGTH }),
-            field('Your name', { name: 'actor', required: true, maxlength: MAX_TEXT_LENGTH, value: caller.name }),
-            route === 'skip' && area('Output for later steps, as JSON (optional)', { name: 'output', rows: 3 }),
-        ],
-        verb,
-        run({ reason, actor, output = '' }) {
-            // The output goes in as it was typed, so that its numbers keep all digits.
-            const body = `{"reason":${JSON.stringify(reason)},"actor":${JSON.stringify(actor)}${checked(output) && `,"output":${output}`}}`;
-            return send('POST', step ? path`/v1/sagas/${id}/steps/${step}/${route}` : path`/v1/sagas/${id}/${route}`, body);
-        },
-        done: 'The saga has recorded it.',
-    }));
+    return button(verb, () =>
+        ask({
+            title: [`${verb}: `, step && [text(step), ' of '], text(id)],
+            explanation: `${explanation} The history keeps your reason and name.`,
+            fields: [
+                field('Reason', { name: 'reason', required: true, pattern: '.*\\S.*', maxlength: MAX_TEXT_LENGTH }),
+                field('Your name', { name: 'actor', required: true, maxlength: MAX_TEXT_LENGTH, value: caller.name }),
+                route === 'skip' && area('Output for later steps, as JSON (optional)', { name: 'output', rows: 3 }),
+            ],
+            verb,
+            run({ reason, actor, output = '' }) {
+                // The output goes in as it was typed, so that its numbers keep all digits.
+                const rest = checked(output) && `,"output":${output}`;
+                const body = `{"reason":${JSON.stringify(reason)},"actor":${JSON.stringify(actor)}${rest}}`;
+                return send(
+                    'POST',
+                    step ? path`/v1/sagas/${id}/steps/${step}/${route}` : path`/v1/sagas/${id}/${route}`,
+                    body,
+                );
+            },
+            done: 'The saga has recorded it.',
+        }),
+    );
 }
 
-const signal = ({ id }, name) => ask({
-    title: ['Send ', text(name), ' to ', text(id)],
-    explanation: 'Only the first signal of a name counts.',
-    fields: area('Value as JSON (optional)', { name: 'payload', rows: 3 }),
-    verb: 'Send signal',
-    run: ({ payload }) => send('POST', path`/v1/sagas/${id}/signals/${name}`, checked(payload)),
-    done: 'The saga has the signal.',
-});
+const signal = ({ id }, name) =>
+    ask({
+        title: ['Send ', text(name), ' to ', text(id)],
+        explanation: 'Only the first signal of a name counts.',
+        fields: area('Value as JSON (optional)', { name: 'payload', rows: 3 }),
+        verb: 'Send signal',
+        run: ({ payload }) => send('POST', path`/v1/sagas/${id}/signals/${name}`, checked(payload)),
+        done: 'The saga has the signal.',
+    });

@@ -14,14 +14,23 @@ const MAX_REQUESTS = 4;
 const PAUSE_MILLISECONDS = 25_000;
 
 export const isStuck = saga => saga.status.startsWith('stuck');
-export const toneOf = saga => isStuck(saga) ? 'warn' : saga.status === 'completed' ? 'good' : 'plain';
+export const toneOf = saga => (isStuck(saga) ? 'warn' : saga.status === 'completed' ? 'good' : 'plain');
 export const statusOf = saga => words(saga.status) + (saga.paused ? ', paused' : '');
 
-/** Watches `{ items, cursor, region }`. With a cursor there may be more. While another region is silent, the list has only the sagas of this `region`. */
-export const watchSagas = query => watch(withQuery('/v1/sagas', query), () => list(query).catch(async error => {
-    if (error.code !== 'region_unreachable' || query.region || query.cursor) throw error;
-    return list({ ...query, region: (await get('/v1/regions')).regions.find(region => region.isOwn).name });
-}), { pause: PAUSE_MILLISECONDS });
+/**
+ * Watches `{ items, cursor, region }`. With a cursor there may be more. While another region is silent, the list has
+ * only the sagas of this `region`.
+ */
+export const watchSagas = query =>
+    watch(
+        withQuery('/v1/sagas', query),
+        () =>
+            list(query).catch(async error => {
+                if (error.code !== 'region_unreachable' || query.region || query.cursor) throw error;
+                return list({ ...query, region: (await get('/v1/regions')).regions.find(region => region.isOwn).name });
+            }),
+        { pause: PAUSE_MILLISECONDS },
+    );
 
 async function list(query) {
     const items = [];
@@ -32,14 +41,23 @@ async function list(query) {
         cursor = page.cursor;
         if (!cursor) break;
     }
-    return { items: items.sort((left, right) => right.startedAt.localeCompare(left.startedAt)), cursor, region: query.region };
+    return {
+        items: items.sort((left, right) => right.startedAt.localeCompare(left.startedAt)),
+        cursor,
+        region: query.region,
+    };
 }
 
-export const sagaTable = (sagas, whenEmpty) => table(sagas, [
-    { title: 'Saga', cell: saga => to('sagas', { id: saga.id }, text(saga.id)) },
-    { title: 'Status', cell: saga => badge(toneOf(saga), statusOf(saga)) },
-    { title: 'Definition', cell: saga => text(saga.definition) },
-    { title: 'Step', cell: saga => text(saga.step ?? UNKNOWN) },
-    { title: 'Reason', kind: 'wide', cell: saga => text(saga.reason ?? UNKNOWN) },
-    { title: 'Last change', kind: 'number', cell: saga => time(saga.updatedAt) },
-], whenEmpty);
+export const sagaTable = (sagas, whenEmpty) =>
+    table(
+        sagas,
+        [
+            { title: 'Saga', cell: saga => to('sagas', { id: saga.id }, text(saga.id)) },
+            { title: 'Status', cell: saga => badge(toneOf(saga), statusOf(saga)) },
+            { title: 'Definition', cell: saga => text(saga.definition) },
+            { title: 'Step', cell: saga => text(saga.step ?? UNKNOWN) },
+            { title: 'Reason', kind: 'wide', cell: saga => text(saga.reason ?? UNKNOWN) },
+            { title: 'Last change', kind: 'number', cell: saga => time(saga.updatedAt) },
+        ],
+        whenEmpty,
+    );

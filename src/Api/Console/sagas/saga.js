@@ -12,7 +12,9 @@ import { timelineCard } from './timeline.js';
 
 const ADVICE = {
     stuckForward: 'A step keeps failing. Mend the cause and retry the step, or do its work by hand and skip it.',
-    stuckBackward: 'The saga is turning back, and undoing a step keeps failing. Mend the cause and retry the step, or undo it by hand and mark it undone.',
+    stuckBackward:
+        'The saga is turning back, and undoing a step keeps failing. ' +
+        'Mend the cause and retry the step, or undo it by hand and mark it undone.',
 };
 
 // For other causes, such as a full log or a missing compensation, the saga's reason says what holds.
@@ -20,16 +22,27 @@ const keepsFailing = saga => !saga.paused && saga.steps.some(step => step.name =
 
 export function sagaPage(id, from) {
     const url = path`/v1/sagas/${id}`;
-    return loaded(watch(url, () => get(url, ['input'])), saga => {
-        const isOrder = saga.definition === ORDER_DEFINITION;
-        return [
-            h(`div.verdict.${toneOf(saga)}`,
-                h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`), saga.reason && h('p', fullText(saga.reason)),
-                keepsFailing(saga) && ADVICE[saga.status] && h('p', ADVICE[saga.status]), h('div.row', sagaButtons(saga))),
-            card('Steps', stepTable(saga)),
-            h('div.halves', timelineCard(saga, from), h('div.stack', isOrder && orderCard(saga), detailsCard(saga))),
-        ];
-    });
+    return loaded(
+        watch(url, () => get(url, ['input'])),
+        saga => {
+            const isOrder = saga.definition === ORDER_DEFINITION;
+            return [
+                h(
+                    `div.verdict.${toneOf(saga)}`,
+                    h('h1', isOrder ? 'Order ' : 'Saga ', text(saga.id), ` is ${statusOf(saga)}.`),
+                    saga.reason && h('p', fullText(saga.reason)),
+                    keepsFailing(saga) && ADVICE[saga.status] && h('p', ADVICE[saga.status]),
+                    h('div.row', sagaButtons(saga)),
+                ),
+                card('Steps', stepTable(saga)),
+                h(
+                    'div.halves',
+                    timelineCard(saga, from),
+                    h('div.stack', isOrder && orderCard(saga), detailsCard(saga)),
+                ),
+            ];
+        },
+    );
 }
 
 function stepBadge(saga, step) {
@@ -37,30 +50,62 @@ function stepBadge(saga, step) {
     return badge({ completed: 'good', rejected: 'bad' }[step.status] ?? 'plain', words(step.status));
 }
 
-const stepTable = saga => table(saga.steps, [
-    { title: 'Step', cell: step => [text(step.name), step.kind === 'pivot' && note('point of no return')] },
-    { title: 'Status', cell: step => stepBadge(saga, step) },
-    { title: 'Service', cell: step => text(step.service) },
-    { title: 'Failed attempts', kind: 'number', cell: step => number(step.failedAttempts) },
-    {
-        title: 'Reason',
-        kind: 'wide',
-        cell: step => [step.waitsFor && !isBackward(saga) ? ['needs the signal ', text(step.waitsFor)] : text(step.reason ?? UNKNOWN),
-            step.retryAt && !saga.paused && note(`tries again by itself at ${time(step.retryAt)}`)],
-    },
-    may('writer') && !saga.endedAt && { title: 'Action', kind: 'buttons', cell: step => h('span.row', stepButtons(saga, step)) },
-], 'No steps.');
+const stepTable = saga =>
+    table(
+        saga.steps,
+        [
+            { title: 'Step', cell: step => [text(step.name), step.kind === 'pivot' && note('point of no return')] },
+            { title: 'Status', cell: step => stepBadge(saga, step) },
+            { title: 'Service', cell: step => text(step.service) },
+            { title: 'Failed attempts', kind: 'number', cell: step => number(step.failedAttempts) },
+            {
+                title: 'Reason',
+                kind: 'wide',
+                cell: step => [
+                    step.waitsFor && !isBackward(saga)
+                        ? ['needs the signal ', text(step.waitsFor)]
+                        : text(step.reason ?? UNKNOWN),
+                    step.retryAt && !saga.paused && note(`tries again by itself at ${time(step.retryAt)}`),
+                ],
+            },
+            may('writer') &&
+                !saga.endedAt && {
+                    title: 'Action',
+                    kind: 'buttons',
+                    cell: step => h('span.row', stepButtons(saga, step)),
+                },
+        ],
+        'No steps.',
+    );
 
-const orderCard = saga => card('Order', loaded(watch(path`/v1/orders/${saga.id}`), order => [
-    facts({ Customer: text(order.customer ?? UNKNOWN), Account: text(order.payment?.account ?? UNKNOWN), Amount: order.amount ?? UNKNOWN }),
-    table(order.lines ?? [], [{ title: 'Article', cell: line => text(line.sku) }, { title: 'Pieces', kind: 'number', cell: line => number(line.quantity) }], 'No articles.'),
-]));
+const orderCard = saga =>
+    card(
+        'Order',
+        loaded(watch(path`/v1/orders/${saga.id}`), order => [
+            facts({
+                Customer: text(order.customer ?? UNKNOWN),
+                Account: text(order.payment?.account ?? UNKNOWN),
+                Amount: order.amount ?? UNKNOWN,
+            }),
+            table(
+                order.lines ?? [],
+                [
+                    { title: 'Article', cell: line => text(line.sku) },
+                    { title: 'Pieces', kind: 'number', cell: line => number(line.quantity) },
+                ],
+                'No articles.',
+            ),
+        ]),
+    );
 
-const detailsCard = saga => card('Details and input',
-    facts({
-        Definition: [text(saga.definition), `, version ${saga.version}`],
-        Started: time(saga.startedAt),
-        Ended: saga.endedAt && time(saga.endedAt),
-        Deadline: saga.deadline && [time(saga.deadline), ' ', saga.overdue && badge('warn', 'overdue')],
-    }),
-    code(indent(saga.input)));
+const detailsCard = saga =>
+    card(
+        'Details and input',
+        facts({
+            Definition: [text(saga.definition), `, version ${saga.version}`],
+            Started: time(saga.startedAt),
+            Ended: saga.endedAt && time(saga.endedAt),
+            Deadline: saga.deadline && [time(saga.deadline), ' ', saga.overdue && badge('warn', 'overdue')],
+        }),
+        code(indent(saga.input)),
+    );
