@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# ESLint finds nothing in the console and its tests. Exit code 77: Node.js or ESLint is missing.
+# javascript.sh [--write]: the console and its tests are as Prettier formats them, and ESLint finds nothing in them.
+# With --write, Prettier formats them first. Exit code 77: Node.js is missing, or the two cannot be installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 install_seconds=60
 
+mode=${1:---check}
+[[ $mode =~ ^--(check|write)$ ]] || { echo "usage: javascript.sh [--write]"; exit 2; }
 command -v npm >/dev/null || { echo "no Node.js with npm"; exit 77; }
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -12,7 +15,9 @@ cp test/Console/{package.json,package-lock.json,.npmrc,eslint.config.js} "$scrat
 if ! log=$(cd "$scratch" && timeout "$install_seconds" npm ci --engine-strict 2>&1); then
     echo "$log"
     if [[ $log == *EUSAGE* ]]; then echo "package-lock.json does not match package.json"; exit 1; fi
-    echo "ESLint cannot be installed"
+    echo "ESLint and Prettier cannot be installed"
     exit 77
 fi
+"$scratch/node_modules/.bin/prettier" --config test/Console/.prettierrc.json --log-level warn "$mode" \
+    '{src/Api,test}/Console/**/*.{js,css}' || { echo "to format: .ci/checks/javascript.sh --write"; exit 1; }
 "$scratch/node_modules/.bin/eslint" --config "$scratch/eslint.config.js" --max-warnings 0 src/Api/Console test/Console
