@@ -43,7 +43,9 @@ if [ ! -f "$base" ]; then
         --customize-hook='for file in hostname resolv.conf; do : >"$1/etc/$file"; done' \
         --customize-hook='find "$1" -xdev -type f -perm /6000 -exec chmod ug-s {} +' \
         "$suite" "$scratch/made.tar" ${MIRROR:+"$MIRROR"}
-    mv "$scratch/made.tar" "$base"
+    # A move to another file system is a copy. One that is interrupted must not count as a base.
+    mv "$scratch/made.tar" "$base.part"
+    mv "$base.part" "$base"
 fi
 
 # ---- the second layer: the program, which belongs to root, and two directories of the user. A new volume there gets

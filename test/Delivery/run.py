@@ -4,6 +4,7 @@ container engine. Needs root."""
 
 import importlib
 import os
+import signal
 import sys
 import tempfile
 from pathlib import Path
@@ -40,6 +41,8 @@ def main(arguments):
                 *arguments,
             ],
         )
+    # Process 1 gets only the signals that it handles, and a time limit ends the run with this one.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     run('mount', '-t', 'tmpfs', 'tmpfs', '/run')
     run('ip', 'link', 'set', 'lo', 'up')
     with tempfile.TemporaryDirectory() as scratch:
