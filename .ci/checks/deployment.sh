@@ -3,15 +3,19 @@
 # test/Delivery does that.
 # Exit code 77: the program is missing, and cannot be installed.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../../deploy"
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/cache.sh
+cd deploy
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
 need() { # "programs" packages...: takes them from conda-forge if one is missing
-    local programs
+    local programs installed
     read -ra programs <<<"$1"
-    PATH=$PATH:$scratch/tools/bin
-    type "${programs[@]}" >/dev/null 2>&1 || micromamba create -qy -p "$scratch/tools" -c conda-forge "${@:2}" || true
+    if ! type "${programs[@]}" >/dev/null 2>&1 &&
+        installed=$(cached "$2" micromamba create -qy -p ./tools -c conda-forge "${@:2}"); then
+        PATH=$PATH:$installed/tools/bin
+    fi
     type "${programs[@]}" >/dev/null 2>&1 || { echo "needs $1, or micromamba to install that"; exit 77; }
 }
 

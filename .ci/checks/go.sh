@@ -2,7 +2,9 @@
 # gofmt and go vet find nothing in the client that compares with etcd. Exit code 77: go or the sources of etcd's client
 # are missing.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../../deploy/compare/client"
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/cache.sh
+cd deploy/compare/client
 
 # Debian's sources of etcd's client. Installed, they would bring 140 packages, systemd among them; here they are only
 # unpacked.
@@ -17,8 +19,7 @@ command -v go >/dev/null || { echo "no go, and it cannot be installed"; exit 77;
 unformatted=$(gofmt -l .)
 [ -z "$unformatted" ] || { echo "not as gofmt has it: $unformatted"; exit 1; }
 
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
-(cd "$scratch" && apt-get download -qq "${sources[@]}" && for package in *.deb; do dpkg -x "$package" .; done) ||
+# At a fixed path, they also let Go use its cache of what it has compiled.
+unpacked=$(cached etcd-client unpack_debian "${sources[@]}") ||
     { echo "gofmt finds nothing; no go vet without the sources of etcd's client, which Debian has"; exit 77; }
-GO111MODULE=off GOPATH=$scratch/usr/share/gocode go vet .
+GO111MODULE=off GOPATH=$unpacked/usr/share/gocode go vet .

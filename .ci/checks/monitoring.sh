@@ -2,17 +2,18 @@
 # The alerts fire as their tests say, and the dashboard's queries are valid. DocumentedMetricsTests checks their metric
 # names. Exit code 77: no promtool.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../../deploy/monitoring"
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+. .ci/cache.sh
+cd deploy/monitoring
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
 # Only unpacked, because installing it would start a server. Later Debian releases have promtool in a package of its
 # own.
-PATH=$PATH:$scratch/usr/bin
-for package in promtool prometheus; do
-    command -v promtool >/dev/null ||
-        (cd "$scratch" && apt-get download -qq "$package" && dpkg -x "$package"_*.deb .) 2>/dev/null || true
-done
+unpack_promtool() { unpack_debian promtool 2>/dev/null || unpack_debian prometheus && [ -x usr/bin/promtool ]; }
+if ! command -v promtool >/dev/null && unpacked=$(cached promtool unpack_promtool); then
+    PATH=$PATH:$unpacked/usr/bin
+fi
 promtool --version >/dev/null || { echo "no promtool, and it cannot be installed"; exit 77; }
 
 promtool check rules --lint-fatal alerts.yml
