@@ -51,7 +51,7 @@ function list(keyspace, cursor) {
                             loser.undecided && [' ', badge('warn', 'its transaction was undecided')],
                         ],
                     },
-                    { title: 'Written', kind: 'number', cell: write => exactTime(write.at) },
+                    { title: 'Written', cell: write => exactTime(write.at) },
                 ],
                 'No lost write is known in this keyspace.',
             ),
