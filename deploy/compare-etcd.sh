@@ -6,7 +6,8 @@
 #   deploy/compare-etcd.sh put-c64 ...   some
 #
 # Cases: put-c1 put-c64 put-c256 get-c64 get-hop-c64 conditional-c64 conditional-one-key-c64 cas-c64 cas-one-key-c64
-# scan100-c64 transfer-c64 transfer-ranges-c64 tail-put-c64 tail-get-c64.
+# scan100-c64 transfer-c64 transfer-ranges-c64 tail-put-c64 tail-get-c64 put-all-c64 get-all-c64
+# transfer-ranges-all-c64.
 # "us/op" is CPU time of all servers of a side, user and system, per operation: it moves little with what else the
 # machine does.
 # All are asked at the node that leads; in "hop" at another, which has to ask the leader. Three sides: GrainDb over its
@@ -19,6 +20,8 @@
 # accounts in one of two ranges or one in each, asked at the node that leads the first range; in etcd, which has one
 # range, a read of both and a conditional write of both, tried again until nobody came between. Operations are those
 # that answered, lost races included.
+# In "all" the clients are spread over the three nodes, as behind a load balancer. wrk asks only one, so loadtool drives
+# GrainDb.
 # "tail" is an open loop at half of what the side's own closed loop reached, in turn: its p50 and p99 count from when a
 # request was due. wrk has no open loop, so the Go client drives all three sides.
 #
@@ -40,6 +43,7 @@ loadtool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool
 warm_seconds=${WARM:-10}
 all_cases="put-c1 put-c64 put-c256 get-c64 get-hop-c64 conditional-c64 conditional-one-key-c64 cas-c64 cas-one-key-c64"
 all_cases+=" scan100-c64 transfer-c64 transfer-ranges-c64 tail-put-c64 tail-get-c64"
+all_cases+=" put-all-c64 get-all-c64 transfer-ranges-all-c64"
 cases=${*:-$all_cases}
 
 say() { printf '%s\n' "$*"; }
@@ -133,6 +137,12 @@ graindb_node() { # leader, the node that leads the first range of the keyspace (
     graindb_url "$name"
 }
 
+all_nodes() { # side
+    local address=etcd_client
+    [ "$1" != graindb ] || address=graindb_url
+    printf '%s,%s,%s' "$($address 1)" "$($address 2)" "$($address 3)"
+}
+
 say "building"
 go_driver=
 if install go golang-go && install $go_client golang-etcd-server-dev &&
@@ -223,7 +233,7 @@ sides_of() { # case
     case $1 in
         tail-*) printf '%s' "${go_driver:+graindb etcd grpc}" ;;
         cas-*) printf 'graindb etcd' ;;
-        transfer-*) printf 'graindb %s' "${go_driver:+grpc}" ;;
+        transfer-* | *-all-*) printf 'graindb %s' "${go_driver:+grpc}" ;;
         *) printf 'graindb etcd %s' "${go_driver:+grpc}" ;;
     esac
 }
@@ -233,7 +243,7 @@ run() { # side case seconds
     local side=$1 name=$2 seconds=$3 clients=${2##*-c} work url role=leader keyspace=default
     [[ $name != transfer-* ]] || keyspace=transfer
     [[ $name != *-hop-* ]] || role=other
-    url=$("${side}_node" $role "$keyspace")
+    if [[ $name == *-all-* ]]; then url=$(all_nodes "$side"); else url=$("${side}_node" $role "$keyspace"); fi
     if [[ $name == tail-* ]]; then
         work=${name#tail-}
         drive_tail "$side" "${work%%-*}" "$url" "$clients" "$seconds"
@@ -258,6 +268,8 @@ run() { # side case seconds
     [ "$work" != cas ] || work=conditional
     if [ "$side" = grpc ]; then
         drive_go grpc "$work" "$url" "$clients" "$seconds"
+    elif [[ $name == *-all-* ]]; then
+        drive_loadtool "$work" "$url" "$clients" "$seconds" "$KEYS"
     else
         WORK=$work drive_wrk "$side" "$url" "$clients" "$seconds"
     fi
