@@ -2,7 +2,6 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.DependencyInjection;
@@ -45,6 +44,7 @@ public sealed class FailedHeirsTests
     public async Task A_leader_keeps_its_range_after_a_better_node_has_lost_the_election()
     {
         var votes = new LostVotes();
+        CountedTime[] clocks = [new(_time), new(_time), new(_time)];
         _time.AutoAdvanceAmount = TimeSpan.FromMinutes(2);
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(
@@ -53,7 +53,10 @@ public sealed class FailedHeirsTests
             new StorageOptions(),
             new Network(),
             buriesFast: false,
-            (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(votes).AddSingleton(new FailedHeirs(_time))
+            (name, services) =>
+                services
+                    .AddSingleton<IIncomingGrainCallFilter>(votes)
+                    .AddSingleton(new FailedHeirs(clocks[WatchedRange.IndexOf(name)]))
         );
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var (best, others) = (range.Order[0], range.Order[1..]);
@@ -73,10 +76,15 @@ public sealed class FailedHeirsTests
                 .Service<LeaderHandover>(others[0])
                 .AskAsync(range.Id, $"Silo_{others[0]}", CancellationToken.None) && Keeps(others[0])
         );
-        var (handovers, comparisons) = (Handovers(others[0]), votes.ClockComparisons);
+        var handovers = Handovers(others[0]);
         await range.UntilWrittenAsync(others[1], "meanwhile", "value");
-        // Six a second, and a leader may try once a second.
-        await cluster.UntilAsync(() => Task.FromResult(votes.ClockComparisons > comparisons + 18));
+        await cluster.UntilAsync(() => Task.FromResult(range.IsSettled())); // the better node lacks nothing
+
+        // The leader reads this clock once in each round in which it would hand over, and may try every fifth round.
+        var enough = clocks[others[0]].Readings + 12;
+        await cluster.UntilAsync(() =>
+            Task.FromResult(clocks[others[0]].Readings >= enough || Handovers(others[0]) > handovers)
+        );
         Assert.Equal(handovers, Handovers(others[0]));
 
         (votes.Loser, _time.AutoAdvanceAmount) = (null, TimeSpan.FromMinutes(2));
@@ -95,16 +103,10 @@ public sealed class FailedHeirsTests
     /// <summary>Loses the requests for promises of one candidate.</summary>
     private sealed class LostVotes : IIncomingGrainCallFilter
     {
-        private int _clockComparisons;
-
         public (string Node, RangeId Range)? Loser { get; set; }
-
-        public int ClockComparisons => Volatile.Read(ref _clockComparisons);
 
         public Task Invoke(IIncomingGrainCallContext context)
         {
-            if (context.MethodName == nameof(INodeGrain.GetMetaKnowledgeAsync))
-                Interlocked.Increment(ref _clockComparisons);
             var isLost =
                 context.MethodName == nameof(IReplicaGrain.PromiseAsync)
                 && Loser
