@@ -1,5 +1,6 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
@@ -28,7 +29,8 @@ internal sealed class KeyRangeGrain(
     LeaderCampaign campaign,
     LeaderRoutes routes,
     GarbageCollection garbage,
-    LiveNodes live
+    LiveNodes live,
+    MetaCache meta
 ) : LeaderOperations, IKeyRangeGrain
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -101,10 +103,14 @@ internal sealed class KeyRangeGrain(
         return _leader;
     }
 
-    protected override async Task WaitForElectionAsync() =>
+    protected override async Task WaitForElectionAsync()
+    {
         await _campaigning
             .WaitAsync(ElectionPatience)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (!_campaigning.IsCompleted && meta.Find(Range) is { } descriptor)
+            routes.WakeElsewhereIfNotOpened(descriptor);
+    }
 
     protected override Failure WhyNoLeader() =>
         _failure ?? Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} is electing its leader");

@@ -37,6 +37,9 @@ internal sealed class LeaderRoutes(
     /// <summary>Most replicas open and load sooner than this, and cost no search.</summary>
     private static readonly TimeSpan ColdStartPatience = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long a range without a leader waits for the replica of its first node to open.</summary>
+    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan PauseBetweenCampaigns = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -89,6 +92,16 @@ internal sealed class LeaderRoutes(
     /// led.
     /// </summary>
     public void WakeWithoutDirectory(RangeDescriptor range) => Search(range, ReportPatience);
+
+    /// <summary>
+    /// Asks another node to campaign if none leads, and the own campaign cannot begin because the replica does not
+    /// open. No other node would do so by itself: the directory sends their calls here, and this node answers them.
+    /// </summary>
+    public void WakeElsewhereIfNotOpened(RangeDescriptor range)
+    {
+        if (host.ColdStartFor(range.Id) > OpeningPatience && host.FindOpen(range.Id) is null)
+            Search(range, ReportPatience, except: node.Name);
+    }
 
     /// <summary>Drops the routes to ranges that are gone.</summary>
     public void ForgetAll(Func<RangeId, bool> isGone)
@@ -180,12 +193,13 @@ internal sealed class LeaderRoutes(
     /// </summary>
     /// <param name="descriptor">The range; null if it is not known.</param>
     /// <param name="searched">How long the search has been going on.</param>
-    private LeaderRoute? Search(RangeDescriptor? descriptor, TimeSpan searched)
+    /// <param name="except">A node that is not asked to campaign.</param>
+    private LeaderRoute? Search(RangeDescriptor? descriptor, TimeSpan searched, string? except = null)
     {
         if (descriptor is null)
             return null;
         var routes = RoutesTo(descriptor.Id);
-        var (leader, candidate) = search.Look(descriptor);
+        var (leader, candidate) = search.Look(descriptor, except);
         if (leader is not null)
         {
             var found = To(descriptor.Id, leader);

@@ -30,11 +30,14 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
     public bool Answers(string node) => ReportOf(node) is not null;
 
     /// <summary>Tells what the nodes of a range have reported a moment ago.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="except">A node whose report does not count.</param>
     /// <returns>The node that leads in the newest epoch. If none leads or campaigns: the first that could.</returns>
-    public (string? Leader, string? Candidate) Look(RangeDescriptor range)
+    public (string? Leader, string? Candidate) Look(RangeDescriptor range, string? except = null)
     {
         var replicas = range
-            .Nodes.Select(node => (Node: node, Replica: ReportOf(node)?.GetValueOrDefault(range.Id)))
+            .Nodes.Where(node => node != except)
+            .Select(node => (Node: node, Replica: ReportOf(node)?.GetValueOrDefault(range.Id)))
             .Where(found => found.Replica is not null)
             .ToList();
         var leaders = replicas

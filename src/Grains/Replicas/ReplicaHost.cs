@@ -146,10 +146,15 @@ internal sealed class ReplicaHost(
     }
 
     /// <summary>Ends this leader's leadership. The replica stays, as a follower's.</summary>
-    /// <param name="leader">Nothing happens when another leader took its place.</param>
+    /// <param name="leader">
+    /// Nothing happens when its leadership has ended. The turn is not waited for then: the replica may close or open
+    /// for long, and calls for the range would queue behind the activation that waits here.
+    /// </param>
     /// <param name="activation">Nothing happens either when another activation on this node took its place.</param>
     public Task ReleaseAsync(RangeLeader leader, IGrainContext activation) =>
-        EndLeadershipAsync(leader, slot => slot.Activation == activation);
+        FindSlot(leader.Range)?.Leader == leader
+            ? EndLeadershipAsync(leader, slot => slot.Activation == activation)
+            : Task.CompletedTask;
 
     /// <summary>The same, whichever activation there is, and names the node that is to lead next.</summary>
     public Task HandOverAsync(RangeLeader leader, string heir) => EndLeadershipAsync(leader, _ => true, heir);

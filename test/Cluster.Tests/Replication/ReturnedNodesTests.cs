@@ -2,6 +2,7 @@ using System.Net;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Maintenance;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -9,7 +10,10 @@ namespace GrainDb.Cluster.Tests.Replication;
 
 public sealed class ReturnedNodesTests
 {
-    private readonly CountedTime _time = new();
+    private readonly FakeTimeProvider _time = new();
+    private readonly CountedTime _counted;
+
+    public ReturnedNodesTests() => _counted = new(_time);
 
     [Fact]
     public void A_node_settles_after_each_return_but_not_when_it_is_first_seen()
@@ -42,9 +46,9 @@ public sealed class ReturnedNodesTests
         await RestartBestAsync(cluster, range);
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
-        var readings = _time.Readings;
+        var readings = _counted.Readings;
         // A leader reads it whenever it would hand over.
-        await cluster.UntilAsync(() => Task.FromResult(_time.Readings > readings + 20 || range.Leads(best)));
+        await cluster.UntilAsync(() => Task.FromResult(_counted.Readings > readings + 20 || range.Leads(best)));
         Assert.False(range.Leads(best));
 
         _time.Advance(ReturnedNodes.SettlingTime);
@@ -68,6 +72,44 @@ public sealed class ReturnedNodesTests
             await range.UntilWrittenAsync(best, "key", "through it");
     }
 
+    [Fact]
+    public async Task Another_node_is_elected_while_the_replica_of_the_first_does_not_open()
+    {
+        using var directory = new TestDirectory();
+        await using var cluster = await StartAsync(directory);
+        var range = await WatchedRange.CreateAsync(cluster, "kept");
+        var host = range.Host(range.Order[0]);
+
+        // Its leadership ends with that, and the followers miss nobody. The directory places the range on it again.
+        await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
+        using (await host.FindSlot(range.Id)!.EnterAsync())
+            Assert.Null((await cluster.PutAsync(range.Order[1], range.Keyspace, "key", "through another")).Failure);
+    }
+
+    [Fact]
+    public async Task The_grain_of_a_former_leader_makes_room_while_its_replica_is_busy()
+    {
+        using var directory = new TestDirectory();
+        await using var cluster = await StartAsync(directory);
+        var range = await WatchedRange.CreateAsync(cluster, "kept");
+        var host = range.Host(range.Order[0]);
+        var slot = host.FindSlot(range.Id)!;
+        var grain = cluster.Service<IGrainFactory>(range.Order[1]).GetGrain<IKeyRangeGrain>(range.Id.Value);
+        await grain.WakeAsync();
+        await cluster.UntilAsync(() => Task.FromResult(slot.Activation is not null));
+
+        // Turns go in order, so this test has the turn from the moment in which the leadership ends.
+        Task ended;
+        Task<IDisposable> next;
+        using (var held = await range.HoldLeaderAsync())
+            (ended, next) = (host.HandOverAsync(held.Leader, heir: ""), slot.EnterAsync());
+        using (await next)
+        {
+            await ended;
+            Assert.Null(await Record.ExceptionAsync(grain.WakeAsync));
+        }
+    }
+
     private Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
         GrainDbCluster.StartAsync(
             directory,
@@ -75,7 +117,7 @@ public sealed class ReturnedNodesTests
             new StorageOptions(),
             new Network(),
             buriesFast: false,
-            (_, services) => services.AddSingleton(new ReturnedNodes(_time))
+            (_, services) => services.AddSingleton(new ReturnedNodes(_counted))
         );
 
     /// <summary>The second node leads afterwards, and the first one has missed a write.</summary>
@@ -87,17 +129,4 @@ public sealed class ReturnedNodesTests
     }
 
     private static SiloAddress Silo(int generation) => SiloAddress.New(IPAddress.Loopback, 11111, generation);
-
-    private sealed class CountedTime : FakeTimeProvider
-    {
-        private int _readings;
-
-        public int Readings => Volatile.Read(ref _readings);
-
-        public override long GetTimestamp()
-        {
-            Interlocked.Increment(ref _readings);
-            return base.GetTimestamp();
-        }
-    }
 }
