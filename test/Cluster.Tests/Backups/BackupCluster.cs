@@ -38,7 +38,7 @@ internal sealed class BackupCluster(GrainDbCluster cluster, RecordedService serv
             ConfigureNode = silo => silo.Services.AddSingleton<ISagaService>(service),
         };
         return new(
-            await GrainDbCluster.StartAsync(ClusterPlan.For(options) with { ServesHttp = false }),
+            await GrainDbCluster.StartStallFreeAsync(ClusterPlan.For(options) with { ServesHttp = false }),
             service,
             backups.Path
         );

@@ -30,6 +30,22 @@ internal static class TestedCluster
         /// </summary>
         public static TimeSpan Timeout => TimeSpan.FromSeconds(20);
 
+        /// <summary>A cluster as users start it, in which a stall of this process starts no election.</summary>
+        public static Task<GrainDbCluster> StartStallFreeAsync(GrainDbClusterOptions options) =>
+            GrainDbCluster.StartStallFreeAsync(ClusterPlan.For(options));
+
+        public static Task<GrainDbCluster> StartStallFreeAsync(ClusterPlan plan) =>
+            GrainDbCluster.StartAsync(
+                plan with
+                {
+                    ConfigureNode = (name, silo) =>
+                    {
+                        StallFreeTime.AddTo(silo.Services);
+                        plan.ConfigureNode(name, silo);
+                    },
+                }
+            );
+
         public static Task<GrainDbCluster> StartAsync(
             TestDirectory directory,
             double[] weights,
@@ -58,7 +74,7 @@ internal static class TestedCluster
             bool buriesFast,
             Action<string, IServiceCollection> configure
         ) =>
-            GrainDbCluster.StartAsync(
+            GrainDbCluster.StartStallFreeAsync(
                 new ClusterPlan
                 {
                     Nodes = [.. weights.Select((weight, index) => ($"Silo_{index}", weight))],

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Eventual;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -26,7 +27,7 @@ public sealed class EventualRegionTests
     [LongFact]
     public async Task Two_regions_write_the_same_keys_during_a_cut_and_nothing_is_lost()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],
@@ -104,7 +105,7 @@ public sealed class EventualRegionTests
     public async Task A_region_that_counts_as_lost_and_is_taken_out_hands_over_what_it_wrote()
     {
         const int Many = 1000;
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -153,7 +154,7 @@ public sealed class ForcedFailoverTests
 
     private static async Task<GrainDbCluster> StartAsync(int nodes, string readers)
     {
-        var cluster = await GrainDbCluster.StartAsync(
+        var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],

@@ -27,7 +27,7 @@ public sealed class HomeTests
     [LongFact]
     public async Task Ranges_are_created_at_home_and_follow_new_rules_and_a_planned_failover_under_writes()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],
@@ -102,7 +102,7 @@ public sealed class HomeTests
     public async Task After_a_planned_failover_of_two_regions_the_old_one_can_go_and_a_backup_has_the_rules()
     {
         using var backups = new TestDirectory();
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],

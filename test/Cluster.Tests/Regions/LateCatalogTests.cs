@@ -21,7 +21,7 @@ public sealed class LateCatalogTests
     [Fact]
     public async Task Requests_wait_until_the_replica_s_node_knows_its_keyspace()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],

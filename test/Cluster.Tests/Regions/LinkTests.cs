@@ -20,7 +20,7 @@ public sealed class LinkTests
     [Fact]
     public async Task Any_region_takes_a_request_and_one_that_is_cut_off_restarts_refuses_and_comes_back()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],
@@ -72,7 +72,7 @@ public sealed class LinkTests
     [LongFact]
     public async Task A_node_that_starts_in_a_cut_gets_the_catalog_that_it_missed_from_its_region()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions { Regions = ["eu", "us"], Patience = Hanging.Limit }
         );
         var (us1, us3) = (cluster.Nodes[3], cluster.Nodes[5]);
@@ -93,7 +93,7 @@ public sealed class LinkTests
     [LongFact]
     public async Task A_call_that_reaches_the_wrong_region_tells_its_caller_that_the_range_has_a_live_node()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],
@@ -128,7 +128,7 @@ public sealed class LinkTests
     [LongFact]
     public async Task Links_that_stop_while_their_silo_is_active_close_the_connections_of_other_regions()
     {
-        await using var cluster = await GrainDbCluster.StartAsync(
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],

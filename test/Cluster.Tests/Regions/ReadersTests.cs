@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -141,7 +142,7 @@ public sealed class ReadersTests
     }
 
     private static Task<GrainDbCluster> StartAsync(int nodes) =>
-        GrainDbCluster.StartAsync(
+        GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],

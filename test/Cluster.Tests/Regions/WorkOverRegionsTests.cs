@@ -169,7 +169,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
 
     private async Task StartAsync()
     {
-        _cluster = await GrainDbCluster.StartAsync(
+        _cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us"],
