@@ -1,31 +1,30 @@
-using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
 /// <summary>
-/// A program that was compiled against the last release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set
-/// to the directory where that release was built, writes its listing anew.
+/// A program that was compiled against a release runs with today's assemblies. <c>GRAINDB_WRITE_CSHARP</c>, set to
+/// <c>RELEASE=DIRECTORY</c>, writes the listing of the release that was built into that directory.
 /// </summary>
 public sealed class PublicCSharpTests
 {
-    private const string WriteVariable = "GRAINDB_WRITE_CSHARP";
+    private static readonly Lazy<IReadOnlyList<string>> Today = new(() => PublicCSharp.List(AppContext.BaseDirectory));
 
-    [Fact]
-    public void The_public_CSharp_of_the_last_release_is_still_there()
+    [Theory]
+    [InlineData("1969709")]
+    [InlineData("5468e57a")]
+    public void The_public_CSharp_of_a_release_is_still_there(string release)
     {
-        if (Environment.GetEnvironmentVariable(WriteVariable) is { Length: > 0 } directory)
-            File.WriteAllLines(ListingPath(), PublicCSharp.List(directory));
+        var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", $"{release}.csharp.txt");
+        if (
+            Environment.GetEnvironmentVariable("GRAINDB_WRITE_CSHARP")?.Split('=', 2) is [var named, var directory]
+            && named == release
+        )
+            File.WriteAllLines(listing, PublicCSharp.List(directory));
 
-        var released = File.ReadAllLines(ListingPath());
+        var released = File.ReadAllLines(listing);
         Assert.NotEmpty(released);
-        var missing = released.Except(PublicCSharp.List(AppContext.BaseDirectory)).ToList();
-        Assert.True(
-            missing.Count == 0,
-            $"what {ReleaseData.Release} had and is missing today:\n{string.Join('\n', missing)}"
-        );
+        var missing = released.Except(Today.Value, StringComparer.Ordinal).ToList();
+        Assert.True(missing.Count == 0, $"what {release} had and is missing today:\n{string.Join('\n', missing)}");
     }
-
-    private static string ListingPath([CallerFilePath] string test = "") =>
-        Path.Combine(Path.GetDirectoryName(test)!, ReleaseData.Release + ".csharp.txt");
 }

@@ -6,9 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
-/// <summary>
-/// The service outside that sagas call. It answers from the moment when it is opened; calls before that wait.
-/// </summary>
+/// <summary>The service outside that sagas call. Calls wait until it is opened.</summary>
 internal sealed class Warehouse : IAsyncDisposable
 {
     private readonly TaskCompletionSource _open = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,165 +1,383 @@
 #!/usr/bin/env bash
-# Has a release of GrainDb write a small data directory with one of everything, for ReleaseDataTests. 1969709.tar.gz is from
+# Has a release of GrainDb write the small archives that the tests in this directory open. Needs curl, jq and python3.
 #
-#   git worktree add /tmp/release 1969709 && dotnet build /tmp/release/src/Silo -c Release
-#   test/Silo.Tests/Upgrades/write-data.sh /tmp/release 28100 test/Silo.Tests/Upgrades/1969709.tar.gz
+#   write-data.sh RELEASE GRAINDB KIND [PORT]
 #
-# The number is the first of 41 free ports. In the archive, `data` is what three killed nodes left, `answers.jsonl` what they had answered
-# to reads before, and `written-at` when that was. Needs curl, jq and python3.
+# RELEASE is the commit, GRAINDB the program that was built from it, and PORT the first of 41 free ports (9100).
+#
+#   KIND        writes                      with
+#   everything  RELEASE.tar.gz              one of everything, as three killed nodes left it
+#               RELEASE-backup.tar.gz       a full and an incremental backup of that, if the release has backups
+#   membership  RELEASE-membership.tar.gz   four killed nodes in two regions, with the cluster's own membership
+#   regions     RELEASE-regions.tar.gz      an embedded database of three regions, after a forced failover
+#
+# In an archive, `answers.jsonl` is what the release answered to reads, and `written-at` when that was. All API keys,
+# certificates and private keys in it were made for it, and protect nothing. Nodes write the name of their host down:
+# `unshare -nu sh -c 'hostname release; ip link set lo up; write-data.sh ...'` gives them another, and free ports.
 set -euo pipefail
 
-repository=$(realpath "$1") port=$2 archive=$(realpath "$3")
+release=$1 graindb=$(realpath "$2") kind=$3 port=${4:-9100}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 output=$(mktemp -d)
-service_port=$((port + 40))
-base=http://127.0.0.1:$((port + 1))
+cd "$output"
+declare -A pids
+trap 'end KILL "${!pids[@]}"; rm -rf "$output"' EXIT
+trap 'exit 1' INT TERM
 
-export GRAINDB_BINARY=$repository/src/Silo/bin/Release/net10.0/graindb GRAINDB_DATA=$output/data
-export GRAINDB_HTTP_BASE=$port GRAINDB_SILO_BASE=$((port + 10)) GRAINDB_GATEWAY_BASE=$((port + 20))
-export GrainDb__SagaTargets=http://127.0.0.1:$service_port GrainDb__SagaServices__warehouse__Url=http://127.0.0.1:$service_port/calls
-export GrainDb__SagaServices__warehouse__Actions__pick=return
-export GrainDb__SagaServices__warehouse__Actions__pack='' GrainDb__SagaServices__warehouse__Actions__weigh=''
-cluster=$repository/deploy/local-cluster.sh
+fail() {
+    echo "write-data.sh: $*" >&2
+    tail -n 5 ./*.log >&2
+    exit 1
+}
 
-# The answer is left in $output/answer; a status that is not expected ends the script.
+# 1969709 has neither API keys, nor splits, nor backups.
+is_first_release() { [ "$release" = 1969709 ]; }
+
+# Requests and verbs go to this node from here on.
+ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
+
+call() { # path [curl options]
+    curl -s -H 'GrainDb-Timeout: 60s' ${GRAINDB_KEY:+-H "Authorization: Bearer $GRAINDB_KEY"} "$GRAINDB_ENDPOINT$1" \
+        "${@:2}"
+}
+
+# The answer is left in the file `answer`. A status that is not expected ends the script.
 send() { # status method path [body [curl options]]
-    local expected=$1 method=$2 path=$3 body=${4-} status
-    status=$(curl -s -o "$output/answer" -w '%{http_code}' -X "$method" "$base$path" --data-binary "$body" "${@:5}")
-    [ "$status" = "$expected" ] || { echo "$method $path: $status: $(cat "$output/answer")" >&2; exit 1; }
+    local status
+    status=$(call "$3" -o answer -w '%{http_code}' -X "$2" --data-binary "${4-}" "${@:5}")
+    [ "$status" = "$1" ] || fail "$2 $3: $status: $(cat answer)"
 }
 json() { send "$1" "$2" "$3" "$4" -H 'Content-Type: application/json' "${@:5}"; }
 text() { send "$1" "$2" "$3" "$4" -H 'Content-Type: text/plain' "${@:5}"; }
 
-# Notes what a read answers, for the test to ask again.
-note() { # path
-    curl -s -o "$output/answer" -D "$output/headers" "$base$1"
-    jq -nc --arg path "$1" --rawfile headers "$output/headers" --rawfile body "$output/answer" \
-        '{$path, status: ($headers | split(" ")[1] | tonumber), etag: (($headers | capture("\\nETag: (?<tag>[^\\r]*)"; "i") | .tag) // null), $body}' \
-        >>"$output/answers.jsonl"
+# Notes what reads answer, for a test to ask again.
+note() { # file path...
+    local path
+    for path in "${@:2}"; do
+        call "$path" -o answer -D headers
+        jq -nc --arg path "$path" --rawfile headers headers --rawfile body answer '{
+            $path,
+            status: ($headers | split(" ")[1] | tonumber),
+            etag: (($headers | capture("\\nETag: (?<tag>[^\\r]*)"; "i") | .tag) // null),
+            $body
+        } | if .status >= 400 and .status != 404 then error else . end' >>"$1" || fail "GET $path"
+    done
 }
 
-until_saga() { # id status
-    until curl -s "$base/v1/sagas/$1?wait=5s" | jq -e --arg status "$2" '.status == $status' >/dev/null; do sleep 0.1; done
+await() { # command...
+    local deadline=$((SECONDS + 300))
+    until "$@" >/dev/null; do
+        [ "$SECONDS" -lt "$deadline" ] || fail "waited in vain for: $*"
+        sleep 0.3
+    done
+}
+answers() { call "$1" | jq -e "$2"; } # path filter
+await_saga() { await answers "/v1/sagas/$1?wait=5s" ".status == \"$2\""; }
+await_operations() { await answers /v1/operations 'all(.operations[]; .state != "running")'; }
+await_ready() { await awk -v wanted="$2" '/^graindb ready / { n++ } END { exit n < wanted }' "$1.out"; } # name lines
+
+start() { # name option...
+    : >"$1.out"
+    "$graindb" --data data "${@:2}" >"$1.out" 2>"$1.log" &
+    pids[$1]=$!
+}
+start_node() { # name number option...
+    start "$1" --node "$1" --http "http://127.0.0.1:$((port + $2))" \
+        --silo-port $((port + 10 + $2)) --gateway-port $((port + 20 + $2)) "${@:3}"
+}
+end() { # signal name...
+    local name
+    for name in "${@:2}"; do kill "-$1" "${pids[$name]}" || true; done
+    for name in "${@:2}"; do
+        wait "${pids[$name]}" 2>/dev/null || true
+        unset "pids[$name]"
+    done
 }
 
-python3 "$here/saga-service.py" "$service_port" &
-service=$!
-clean_up() {
-    kill "$service" || true
-    local node
-    for node in node1 node2 node3; do "$cluster" kill "$node" || true; done
-    rm -rf "$output"
+use_admin_key() {
+    GRAINDB_KEY=$(cat admin.key)
+    export GRAINDB_KEY GrainDb__Auth=keys
 }
-trap clean_up EXIT
-trap 'exit 1' INT TERM
-"$cluster" up 3
 
-# Strong keyspaces: ordered and cut in three, hashed, deleted and made again.
-json 201 PUT /v1/keyspaces/shop '{"splitKeys":["h","p"],"retention":"365d","defaultIsolation":"serializable"}'
-json 201 PUT /v1/keyspaces/hashed '{"partitioning":"hash","partitions":4,"retention":"365d"}'
-json 201 PUT /v1/keyspaces/bank '{"splitKeys":["b","c"]}'
-json 201 PUT /v1/keyspaces/again '{"partitions":1}'
-text 201 PUT /v1/kv/again/old 'of the first one'
-send 204 DELETE '/v1/keyspaces/again?confirm=again'
-json 201 PUT /v1/keyspaces/again '{"retention":"365d"}'
+# Leaves the secret in the file NAME.key.
+create_key() { # name members
+    json 201 POST /v1/admin/keys "{\"name\":\"$1\",$2}"
+    jq -r '.. | strings | select(startswith("gdb_"))' answer >"$1.key"
+}
 
-for version in 1 2 3; do text 20$((version == 1 ? 1 : 0)) PUT /v1/kv/shop/greeting "hello $version"; done
-text 201 PUT /v1/kv/shop/deleted 'once there'
-send 204 DELETE /v1/kv/shop/deleted
-text 201 PUT '/v1/kv/shop/expired?ttl=1s' 'for a second'
-text 201 PUT '/v1/kv/shop/expires?ttl=365d' 'for a year'
-json 201 PUT /v1/kv/shop/document '{"a":[1,2,{"b":null}]}'
-text 201 PUT /v1/kv/shop/empty ''
-text 201 PUT /v1/kv/shop/long "$(printf 'a long value %.0s' {1..6000})"
-text 201 PUT '/v1/kv/shop/with%2Fslash%20and%20%C3%A4' 'a key that needs escapes'
-text 201 PUT '/v1/kv/shop?key64=AP-AAQ' 'a key of the bytes 0, 255, 128, 1'
-for key in 1 2 3 4 5 6 7 8 9; do text 201 PUT "/v1/kv/hashed/key-$key" "value $key"; done
-text 201 PUT /v1/kv/default/greeting 'hello'
+split() { # keyspace key
+    json 202 POST "/v1/ranges/$(call "/v1/ring/locate?keyspace=$1&key=$2" | jq .range)/split" "{\"at\":\"$2\"}"
+    await answers "/v1/ranges?keyspace=$1" "any(.ranges[]; .start == \"$2\" and .leader != null)"
+}
 
-# Transactions over several ranges, in one request and interactive; requests that happen once.
-json 200 POST /v1/transact '{"writes":[{"put":{"keyspace":"shop","key":"a","value":"1"}},{"put":{"keyspace":"shop","key":"z","value":"2"}},
-    {"increment":{"keyspace":"hashed","key":"count","by":5}}]}' -H 'Idempotency-Key: transact-1'
-json 201 POST /v1/txn '{}'
-transaction=$(jq -r .id "$output/answer")
-text 204 PUT "/v1/txn/$transaction/kv/shop/b" 'interactive'
-text 204 PUT "/v1/txn/$transaction/kv/shop/y" 'interactive'
-send 200 POST "/v1/txn/$transaction/commit"
-text 201 PUT /v1/kv/shop/once 'once' -H 'Idempotency-Key: put-1'
+pack() { # suffix file...
+    date -u +%FT%T.%3NZ >written-at
+    tar --owner=0 --group=0 --numeric-owner -cf - written-at "${@:2}" | gzip -9n >"$here/$release$1.tar.gz"
+}
 
-# Eventual keyspaces.
-json 201 PUT /v1/keyspaces/carts '{"family":"eventual","partitions":2}'
-json 201 PUT /v1/keyspaces/profiles '{"family":"eventual","partitions":2,"conflict":"lww"}'
-json 201 PUT /v1/keyspaces/hits '{"family":"eventual","partitions":2,"conflict":"crdt:counter"}'
-json 201 PUT /v1/keyspaces/tags '{"family":"eventual","partitions":2,"conflict":"crdt:orset"}'
-json 201 PUT /v1/keyspaces/users '{"family":"eventual","partitions":2,"conflict":"crdt:lwwmap"}'
-json 201 PUT /v1/keyspaces/flags '{"family":"eventual","partitions":2,"conflict":"crdt:register"}'
-text 201 PUT /v1/kv/carts/one 'milk'
-text 201 PUT /v1/kv/carts/deleted 'milk'
-send 204 DELETE /v1/kv/carts/deleted
-text 201 PUT '/v1/kv/carts/expires?ttl=365d' 'milk'
-json 200 POST /v1/crdt/hits/home '{"increment":5}'
-json 200 POST /v1/crdt/hits/home '{"increment":2}' -H 'Idempotency-Key: hit-1'
-json 200 POST /v1/crdt/tags/post '{"add":["db","orleans","sql"]}'
-json 200 POST /v1/crdt/tags/post '{"remove":["sql"]}'
-json 200 POST /v1/crdt/users/ada '{"set":{"name":"Ada","age":36}}'
-json 200 POST /v1/crdt/flags/dark '{"set":true}'
+write_keys() {
+    # Strong keyspaces: ordered and cut in three, hashed, deleted and made again.
+    json 201 PUT /v1/keyspaces/shop '{"splitKeys":["h","p"],"retention":"365d","defaultIsolation":"serializable"}'
+    json 201 PUT /v1/keyspaces/hashed '{"partitioning":"hash","partitions":4,"retention":"365d"}'
+    json 201 PUT /v1/keyspaces/bank '{"splitKeys":["b","c"]}'
+    json 201 PUT /v1/keyspaces/again '{"partitions":1}'
+    text 201 PUT /v1/kv/again/old 'of the first one'
+    send 204 DELETE '/v1/keyspaces/again?confirm=again'
+    json 201 PUT /v1/keyspaces/again '{"retention":"365d"}'
 
-# Orders and sagas, up to here in the checkpoints.
-json 201 PUT /v1/inventory/apple '{"available":100,"price":"9.90"}'
-json 201 PUT /v1/payments/accounts/ada '{"balance":"100.00"}'
-json 202 POST /v1/orders '{"id":"completed","customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}'
-json 202 POST /v1/orders '{"id":"compensated","customer":"Ada","lines":[{"sku":"apple","quantity":50}],"payment":{"account":"ada"}}'
-json 201 PUT /v1/saga-definitions/parcel/1 '{"steps":[
-    {"name":"pick","service":"warehouse","action":"pick","compensation":"return"},
-    {"name":"seal","service":"warehouse","action":"pick","kind":"pivot","waitFor":"paid"},
-    {"name":"pack","service":"warehouse","action":"pack","kind":"retriable","retry":{"forwardAttempts":1}}]}'
-json 201 PUT /v1/saga-definitions/weighed/1 '{"steps":[
-    {"name":"pick","service":"warehouse","action":"pick","compensation":"return"},
-    {"name":"weigh","service":"warehouse","action":"weigh","kind":"pivot","timeout":"10m"}]}'
-json 202 POST /v1/sagas '{"id":"undone","definition":"parcel","input":{"box":1}}'
-json 202 POST /v1/sagas '{"id":"stuck","definition":"parcel","input":{"box":2}}'
-json 200 POST /v1/sagas/undone/cancel '{"reason":"not wanted"}'
-until_saga completed completed
-until_saga compensated compensated
-until_saga undone compensated
-json 202 POST /v1/admin/checkpoint ''
+    for version in 1 2 3; do text 20$((version == 1 ? 1 : 0)) PUT /v1/kv/shop/greeting "hello $version"; done
+    text 201 PUT /v1/kv/shop/deleted 'once there'
+    send 204 DELETE /v1/kv/shop/deleted
+    text 201 PUT '/v1/kv/shop/expired?ttl=1s' 'for a second'
+    text 201 PUT '/v1/kv/shop/expires?ttl=365d' 'for a year'
+    json 201 PUT /v1/kv/shop/document '{"a":[1,2,{"b":null}]}'
+    text 201 PUT /v1/kv/shop/empty ''
+    text 201 PUT /v1/kv/shop/long "$(printf 'a long value %.0s' {1..6000})"
+    text 201 PUT '/v1/kv/shop/with%2Fslash%20and%20%C3%A4' 'a key that needs escapes'
+    text 201 PUT '/v1/kv/shop?key64=AP-AAQ' 'a key of the bytes 0, 255, 128, 1'
+    for key in 1 2 3 4 5 6 7 8 9; do text 201 PUT "/v1/kv/hashed/key-$key" "value $key"; done
+    text 201 PUT /v1/kv/default/greeting 'hello'
 
-# After the checkpoints, in the logs alone.
-text 200 PUT /v1/kv/shop/greeting 'hello 4'
-json 200 POST /v1/sagas/stuck/signals/paid '{"amount":"1"}'
-json 202 POST /v1/sagas '{"id":"waits","definition":"parcel","input":{"box":3}}'
-json 202 POST /v1/sagas '{"id":"calls","definition":"weighed","input":{"box":4}}'
-until_saga stuck stuckForward
-until_saga waits waiting
-until curl -s "$base/v1/sagas/calls" | jq -e '.step == "weigh"' >/dev/null; do sleep 0.1; done
+    # Transactions over several ranges, in one request and interactive; requests that happen once.
+    json 200 POST /v1/transact '{"writes":[{"put":{"keyspace":"shop","key":"a","value":"1"}},
+        {"put":{"keyspace":"shop","key":"z","value":"2"}},{"increment":{"keyspace":"hashed","key":"count","by":5}}]}' \
+        -H 'Idempotency-Key: transact-1'
+    json 201 POST /v1/txn '{}'
+    transaction=$(jq -r .id answer)
+    text 204 PUT "/v1/txn/$transaction/kv/shop/b" 'interactive'
+    text 204 PUT "/v1/txn/$transaction/kv/shop/y" 'interactive'
+    send 200 POST "/v1/txn/$transaction/commit"
+    text 201 PUT /v1/kv/shop/once 'once' -H 'Idempotency-Key: put-1'
 
-# Without node3: hints for it, siblings, a value that lost, a log that is behind.
-"$cluster" kill node3
-text 201 PUT /v1/kv/carts/two 'milk'
-text 200 PUT /v1/kv/carts/two 'bread'
-text 201 PUT /v1/kv/profiles/ada 'older'
-text 200 PUT /v1/kv/profiles/ada 'newer'
-json 200 POST /v1/crdt/hits/home '{"increment":1}'
-text 201 PUT /v1/kv/shop/late 'on two nodes'
+    # Eventual keyspaces.
+    json 201 PUT /v1/keyspaces/carts '{"family":"eventual","partitions":2}'
+    json 201 PUT /v1/keyspaces/profiles '{"family":"eventual","partitions":2,"conflict":"lww"}'
+    json 201 PUT /v1/keyspaces/hits '{"family":"eventual","partitions":2,"conflict":"crdt:counter"}'
+    json 201 PUT /v1/keyspaces/tags '{"family":"eventual","partitions":2,"conflict":"crdt:orset"}'
+    json 201 PUT /v1/keyspaces/users '{"family":"eventual","partitions":2,"conflict":"crdt:lwwmap"}'
+    json 201 PUT /v1/keyspaces/flags '{"family":"eventual","partitions":2,"conflict":"crdt:register"}'
+    text 201 PUT /v1/kv/carts/one 'milk'
+    text 201 PUT /v1/kv/carts/deleted 'milk'
+    send 204 DELETE /v1/kv/carts/deleted
+    text 201 PUT '/v1/kv/carts/expires?ttl=365d' 'milk'
+    json 200 POST /v1/crdt/hits/home '{"increment":5}'
+    json 200 POST /v1/crdt/hits/home '{"increment":2}' -H 'Idempotency-Key: hit-1'
+    json 200 POST /v1/crdt/tags/post '{"add":["db","orleans","sql"]}'
+    json 200 POST /v1/crdt/tags/post '{"remove":["sql"]}'
+    json 200 POST /v1/crdt/users/ada '{"set":{"name":"Ada","age":36}}'
+    json 200 POST /v1/crdt/flags/dark '{"set":true}'
+}
 
-for path in /v1/keyspaces /v1/kv/shop /v1/kv/hashed /v1/kv/again /v1/kv/default \
-    /v1/kv/shop/{greeting,deleted,expired,expires,document,empty,long,with%2Fslash%20and%20%C3%A4,a,b,y,z,once,late} '/v1/kv/shop?key64=AP-AAQ' \
-    /v1/history/shop/{greeting,deleted,expired} /v1/kv/hashed/count /v1/kv/carts/{one,two,deleted,expires} /v1/kv/profiles/ada \
-    /v1/crdt/{hits/home,tags/post,users/ada,flags/dark} /v1/inventory/apple /v1/payments/accounts/ada /v1/shipments/completed \
-    /v1/orders/{completed,compensated} /v1/sagas/{undone,stuck,waits,calls} /v1/sagas/{completed,undone,stuck,waits,calls}/history \
-    /v1/saga-definitions/parcel/1; do
-    note "$path"
-done
+write_sagas() {
+    json 201 PUT /v1/inventory/apple '{"available":100,"price":"9.90"}'
+    json 201 PUT /v1/payments/accounts/ada '{"balance":"100.00"}'
+    json 202 POST /v1/orders \
+        '{"id":"completed","customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}'
+    json 202 POST /v1/orders \
+        '{"id":"compensated","customer":"Ada","lines":[{"sku":"apple","quantity":50}],"payment":{"account":"ada"}}'
+    json 201 PUT /v1/saga-definitions/parcel/1 '{"steps":[
+        {"name":"pick","service":"warehouse","action":"pick","compensation":"return"},
+        {"name":"seal","service":"warehouse","action":"pick","kind":"pivot","waitFor":"paid"},
+        {"name":"pack","service":"warehouse","action":"pack","kind":"retriable","retry":{"forwardAttempts":1}}]}'
+    json 201 PUT /v1/saga-definitions/weighed/1 '{"steps":[
+        {"name":"pick","service":"warehouse","action":"pick","compensation":"return"},
+        {"name":"weigh","service":"warehouse","action":"weigh","kind":"pivot","timeout":"10m"}]}'
+    json 202 POST /v1/sagas '{"id":"undone","definition":"parcel","input":{"box":1}}'
+    json 202 POST /v1/sagas '{"id":"stuck","definition":"parcel","input":{"box":2}}'
+    json 200 POST /v1/sagas/undone/cancel '{"reason":"not wanted"}'
+    await_saga completed completed
+    await_saga compensated compensated
+    await_saga undone compensated
+}
 
-# Money goes round between ranges while the nodes are killed, so some transactions end half-way. The sum stays.
-json 200 POST /v1/transact '{"writes":[{"increment":{"keyspace":"bank","key":"a","by":100}},{"increment":{"keyspace":"bank","key":"b","by":100}},
-    {"increment":{"keyspace":"bank","key":"c","by":100}}]}'
-for transfer in 'a b' 'b c' 'c a' 'b a'; do
-    while curl -sf -o /dev/null "$base/v1/transact" -H 'Content-Type: application/json' -d "{\"writes\":[
-        {\"increment\":{\"keyspace\":\"bank\",\"key\":\"${transfer% *}\",\"by\":-1}},{\"increment\":{\"keyspace\":\"bank\",\"key\":\"${transfer#* }\",\"by\":1}}]}"; do :; done &
-done
-sleep 2
-date -u +%FT%TZ >"$output/written-at"
-mapfile -t pids < <(cut -d' ' -f1 "$output"/data/run/node[12].pid)
-kill -KILL "${pids[@]}"
-tar -C "$output" --exclude=data/run --owner=0 --group=0 -czf "$archive" answers.jsonl written-at data
+# What 1969709 does not have. It is written twice, so that checkpoints and logs both have it.
+write_later_features() { # name
+    json 201 PUT "/v1/keyspaces/$1" '{"partitions":1,"retention":"365d"}'
+    text 201 PUT "/v1/kv/$1/lower" 'before the split'
+    text 201 PUT "/v1/kv/$1/upper" 'before the split'
+    split "$1" m
+    create_key "$1" "\"role\":\"writer\",\"keyspaces\":[{\"name\":\"$1\",\"prefix\":\"up\"}],\"expires\":\"90d\""
+    GRAINDB_KEY=$(cat "$1.key") text 200 PUT "/v1/kv/$1/upper" 'after the split'
+    text 412 PUT "/v1/kv/$1/upper" 'refused' -H 'If-None-Match: *'
+    send 204 DELETE "/v1/kv/$1/lower"
+    for _ in 1 2; do # the second one keeps the expiry, over two ranges
+        json 200 POST /v1/transact "{\"writes\":[
+            {\"increment\":{\"keyspace\":\"$1\",\"key\":\"count\",\"by\":1,\"ttl\":\"365d\"}},
+            {\"increment\":{\"keyspace\":\"$1\",\"key\":\"sum\",\"by\":2,\"ttl\":\"365d\"}}]}"
+    done
+    "$graindb" restore full --keyspace shop --as "$1-restored"
+    kept+=("/v1/kv/$1" "/v1/kv/$1/"{count,sum} "/v1/kv/$1-restored" "/v1/history/$1-restored/greeting")
+    others+=("/v1/history/$1/"{lower,upper} "/v1/ring/locate?keyspace=$1&key="{lower,upper})
+}
+
+everything() {
+    # Reads that a restored backup answers alike, and the others.
+    local kept=(
+        /v1/kv/{shop,hashed,again,default} '/v1/kv/shop?key64=AP-AAQ' /v1/kv/hashed/count
+        /v1/kv/shop/{greeting,deleted,expired,expires,document,empty,long,with%2Fslash%20and%20%C3%A4,a,b,y,z,once,late}
+        /v1/kv/carts/{one,two,deleted,expires} /v1/kv/profiles/ada /v1/crdt/{hits/home,tags/post,users/ada,flags/dark}
+        /v1/inventory/apple /v1/payments/accounts/ada /v1/shipments/completed /v1/orders/{completed,compensated}
+        /v1/sagas/undone /v1/sagas/{completed,undone}/history /v1/saga-definitions/parcel/1
+        /v1/history/shop/{greeting,deleted,expired}
+    )
+    local others=(/v1/keyspaces /v1/sagas/{waits,calls} /v1/sagas/{waits,calls}/history)
+
+    local service=http://127.0.0.1:$((port + 40)) warehouse=GrainDb__SagaServices__warehouse
+    export GrainDb__SagaTargets=$service "${warehouse}__Url=$service/calls" "${warehouse}__Actions__pick=return"
+    export "${warehouse}__Actions__pack=" "${warehouse}__Actions__weigh="
+    python3 "$here/saga-service.py" $((port + 40)) &
+    pids[service]=$!
+
+    if ! is_first_release; then # the database is created in one process, which leaves embedded.json
+        start embedded --http "http://127.0.0.1:$port"
+        await_ready embedded 3
+        ask_node 0
+        create_key admin '"role":"admin"'
+        end TERM embedded
+        use_admin_key
+        export GrainDb__Backups=backups
+    fi
+    for number in 1 2 3; do
+        start_node "node$number" "$number" --membership file:table --bootstrap node1,node2,node3
+    done
+    for number in 1 2 3; do await_ready "node$number" 1; done
+    ask_node 1
+
+    write_keys
+    write_sagas
+    if ! is_first_release; then
+        "$graindb" backup --to full
+        note full.jsonl /v1/kv/shop /v1/history/shop/greeting
+        write_later_features checkpointed
+    fi
+    json 202 POST /v1/admin/checkpoint ''
+
+    # After the checkpoints, in the logs alone.
+    text 200 PUT /v1/kv/shop/greeting 'hello 4'
+    json 202 POST /v1/sagas '{"id":"waits","definition":"parcel","input":{"box":3}}'
+    json 202 POST /v1/sagas '{"id":"calls","definition":"weighed","input":{"box":4}}'
+    await_saga waits waiting
+    await answers /v1/sagas/calls '.step == "weigh"'
+    if ! is_first_release; then
+        write_later_features logged
+        create_key revoked '"role":"reader"'
+        send 204 DELETE "/v1/admin/keys/$(jq -r .id answer)"
+        others+=(/v1/admin/keys /v1/admin/audit /v1/whoami)
+    fi
+
+    # Without node3: hints for it, siblings, a value that lost, a log that is behind.
+    end KILL node3
+    text 201 PUT /v1/kv/carts/two 'milk'
+    text 200 PUT /v1/kv/carts/two 'bread'
+    text 201 PUT /v1/kv/profiles/ada 'older'
+    text 200 PUT /v1/kv/profiles/ada 'newer'
+    json 200 POST /v1/crdt/hits/home '{"increment":1}'
+    text 201 PUT /v1/kv/shop/late 'on two nodes'
+
+    if ! is_first_release; then
+        "$graindb" backup --to incremental --since full
+        note answers.jsonl "${kept[@]}"
+        pack -backup answers.jsonl full.jsonl backups
+    else
+        note answers.jsonl "${kept[@]}"
+    fi
+    note answers.jsonl "${others[@]}"
+
+    # A stuck saga tries again after five minutes. It comes last, so that they are left to the test.
+    json 200 POST /v1/sagas/stuck/signals/paid '{"amount":"1"}'
+    await_saga stuck stuckForward
+    note answers.jsonl /v1/sagas/stuck /v1/sagas/stuck/history
+
+    # Money goes round between ranges while the nodes are killed, so some transactions end half-way. The sum stays.
+    json 200 POST /v1/transact '{"writes":[{"increment":{"keyspace":"bank","key":"a","by":100}},
+        {"increment":{"keyspace":"bank","key":"b","by":100}},{"increment":{"keyspace":"bank","key":"c","by":100}}]}'
+    for transfer in 'a b' 'b c' 'c a' 'b a'; do
+        while call /v1/transact -f -o /dev/null -H 'Content-Type: application/json' -d "{\"writes\":[
+            {\"increment\":{\"keyspace\":\"bank\",\"key\":\"${transfer% *}\",\"by\":-1}},
+            {\"increment\":{\"keyspace\":\"bank\",\"key\":\"${transfer#* }\",\"by\":1}}]}"; do :; done &
+    done
+    sleep 2
+    end KILL node1 node2
+    shopt -s nullglob
+    pack '' answers.jsonl ./*.key data
+}
+
+membership() {
+    # The nodes remember each other's addresses, and call them when a test starts them. No test listens at this one.
+    local host=127.54.68.1
+    local join=(--join "$host:$((port + 31))" --token-file join.token)
+    "$graindb" init --data data
+    mv data/join.token data/admin.key .
+    jq -er .record.authority.key data/founding >authority.key # with which a test prolongs the certificates
+    use_admin_key
+    start_node eu1 1 --region eu --advertise $host --cluster-port $((port + 31))
+    start_node eu2 2 --region eu --advertise $host --cluster-port $((port + 32)) "${join[@]}"
+    start_node eu3 3 --region eu --advertise $host --cluster-port $((port + 33)) "${join[@]}"
+    start_node us1 4 --region us --advertise $host --cluster-port $((port + 34)) "${join[@]}"
+    for node in eu1 eu2 eu3 us1; do await_ready $node 1; done
+    ask_node 1
+    await answers /v1/ranges \
+        'all(.ranges[]; .leader == "us1" or ([.replicas[].node | select(. != "us1")] | length) == 3)'
+    await_operations
+
+    json 201 PUT /v1/keyspaces/near '{"partitions":1,"retention":"365d","regions":{"home":"us"}}'
+    json 201 PUT /v1/keyspaces/far '{"partitions":1,"retention":"365d","regions":{"home":"eu","readers":["us"]}}'
+    await_operations
+    text 201 PUT /v1/kv/near/greeting 'at home in us'
+    text 201 PUT /v1/kv/far/greeting 'at home in eu'
+    json 201 POST /v1/admin/tokens '{"name":"later"}'
+    note answers.jsonl /v1/keyspaces /v1/admin/keys /v1/kv/{near,far}/greeting
+
+    # What us1 must answer by itself. It notes every second how far its readers have come.
+    ask_node 4
+    await answers '/v1/kv/far?consistency=eventual' '.items | length == 1'
+    sleep 3
+    note alone.jsonl /v1/kv/near/greeting '/v1/kv/far/greeting?consistency=eventual'
+    end KILL eu1 eu2 eu3 us1
+    pack -membership answers.jsonl alone.jsonl admin.key authority.key data
+}
+
+regions() {
+    start embedded --regions eu,us,ap --http "http://127.0.0.1:$port"
+    await_ready embedded 3
+    ask_node 1
+    await_operations
+    json 201 PUT /v1/keyspaces/users '{"retention":"365d","regions":{"home":"eu","survive":"region",
+        "rules":[{"prefix":"us/","home":"us","readers":["ap"]}]}}'
+    json 201 PUT /v1/keyspaces/moved '{"partitions":1,"retention":"365d","regions":{"home":"eu"}}'
+    json 201 PUT /v1/keyspaces/bank '{"partitions":1,"retention":"365d","regions":{"home":"ap","readers":["us"]}}'
+    json 201 PUT /v1/keyspaces/carts '{"family":"eventual","partitions":1,"regions":["eu","us"]}'
+    await_operations
+    json 200 POST /v1/transact '{"writes":[{"put":{"keyspace":"users","key":"eu/ada","value":"Ada"}},
+        {"put":{"keyspace":"users","key":"us/grace","value":"Grace"}},
+        {"put":{"keyspace":"moved","key":"greeting","value":"hello"}}]}'
+    text 201 PUT /v1/kv/carts/one 'milk'
+    "$graindb" keyspace move moved --home ap --reader eu --commit
+
+    json 201 PUT /v1/inventory/apple '{"available":100,"price":"9.90"}'
+    json 201 PUT /v1/payments/accounts/ada '{"balance":"100.00"}'
+    json 202 POST /v1/orders \
+        '{"id":"us:one","customer":"Ada","lines":[{"sku":"apple","quantity":2}],"payment":{"account":"ada"}}'
+    await_saga us:one completed
+
+    # A forced failover that loses the second write.
+    local failover='"mode":"forced","to":"us","keyspace":"bank"' cut
+    text 201 PUT /v1/kv/bank/ada 'kept'
+    await answers '/v1/kv/bank?consistency=eventual' '.items | length == 1'
+    json 200 POST /v1/regions/ap/failover "{$failover}"
+    cut=$(jq .acceptLossAfter answer)
+    text 200 PUT /v1/kv/bank/ada 'lost'
+    json 202 POST /v1/regions/ap/failover "{$failover,\"acceptLossAfter\":$cut}"
+    await_operations
+    await answers '/v1/conflicts?keyspace=bank' '.missing == [] and (.conflicts | length) == 1'
+
+    note answers.jsonl /v1/keyspaces /v1/kv/{users,moved,bank/ada,carts/one} /v1/history/bank/ada \
+        '/v1/conflicts?keyspace=bank' /v1/orders/us:one /v1/sagas/us:one/history /v1/inventory/apple
+    end KILL embedded
+    pack -regions answers.jsonl --exclude=data/cluster data
+}
+
+case $kind in
+    everything | membership | regions) "$kind" ;;
+    *) echo "write-data.sh: $kind: must be everything, membership or regions" >&2 && exit 2 ;;
+esac

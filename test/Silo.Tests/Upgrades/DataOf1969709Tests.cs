@@ -1,0 +1,10 @@
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Upgrades;
+
+public sealed class DataOf1969709Tests(DataOf1969709Tests.Written data)
+    : ReleaseDataTests(data),
+        IClassFixture<DataOf1969709Tests.Written>
+{
+    public sealed class Written() : ReleaseData("1969709");
+}

@@ -1,0 +1,59 @@
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Upgrades;
+
+/// <summary>A full backup of a release, and an incremental one that continues it.</summary>
+public sealed class ReleaseBackupTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("5468e57a")]
+    public async Task Both_are_whole(string release)
+    {
+        using var archive = new ReleaseArchive($"{release}-backup");
+        Assert.Contains(
+            "in 2 files",
+            await RunAsync(archive, "backup", "verify", "incremental.backup"),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Theory]
+    [InlineData("5468e57a")]
+    public async Task Restored_they_answer_as_the_release_did(string release)
+    {
+        using var archive = new ReleaseArchive($"{release}-backup");
+        await using var server = new ReleaseServer(archive, ("Nodes", "1"), ("Backups", archive["backups"]));
+        await server.ReadyAsync();
+        string[] at = ["--endpoint", server.Urls[server.Node].AbsoluteUri, "--timeout", "60s"];
+
+        await RunAsync(archive, ["restore", "incremental", .. at]);
+        await server.AssertAnswersAsync(Restored(archive, "answers.jsonl"));
+
+        await server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/shop?confirm=shop", "");
+        await RunAsync(archive, ["restore", "full", "--keyspace", "shop", .. at]);
+        await server.AssertAnswersAsync(Restored(archive, "full.jsonl"));
+    }
+
+    /// <summary>A backup has the id of the API key that wrote a version, but not the key with its name.</summary>
+    private static List<ReadAnswer> Restored(ReleaseArchive archive, string answers) =>
+        [
+            .. archive
+                .Answers(answers)
+                .Select(answer =>
+                    answer with
+                    {
+                        Body = answer.Body.Replace(",\"name\":\"admin\"}", "}", StringComparison.Ordinal),
+                    }
+                ),
+        ];
+
+    /// <returns>What the verb printed.</returns>
+    private static async Task<string> RunAsync(ReleaseArchive archive, params string[] arguments)
+    {
+        await using var verb = GrainDbProcess.Start(archive["backups"], arguments);
+        await verb.EndsWellAsync(Token);
+        return verb.Output;
+    }
+}

@@ -1,0 +1,159 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Hosting;
+using Microsoft.Extensions.Configuration;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Upgrades;
+
+/// <summary>Today's server, in this process, on the data of an archive and with its clock and its admin key.</summary>
+internal sealed class ReleaseServer : IAsyncDisposable
+{
+    private readonly ShutdownSignal _shutdown = new();
+    private readonly StringWriter _log = new(CultureInfo.InvariantCulture);
+    private readonly HttpClient _client = new();
+    private readonly ReadyLines _ready;
+    private readonly Server _server;
+    private readonly Task<int> _running;
+
+    /// <param name="archive">Its directory <c>data</c> is opened.</param>
+    /// <param name="settings">Further keys of the section <c>GrainDb</c>, with their values.</param>
+    public ReleaseServer(ReleaseArchive archive, params (string Key, string Value)[] settings)
+    {
+        (string Key, string Value)[] common =
+        [
+            ("LogLevel", "Warning"),
+            ("Auth", archive.AdminKey is null ? "auto" : "keys"),
+        ];
+        var configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                common.Concat(settings).ToDictionary(each => $"GrainDb:{each.Key}", string? (each) => each.Value)
+            )
+            .Build();
+        var options = ServerOptionsReader.Read(
+            configuration,
+            new Dictionary<string, string> { ["Data"] = archive["data"], ["Http"] = "http://127.0.0.1:0" }
+        );
+
+        // First requests wait for elections, and for transactions that were cut off.
+        _client.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
+        if (archive.AdminKey is { } key)
+            _client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", key);
+        _ready = new ReadyLines(
+            options switch
+            {
+                EmbeddedOptions { Regions.Count: > 0 } embedded => embedded.Regions.Count,
+                EmbeddedOptions embedded => embedded.Nodes,
+                _ => 1,
+            }
+        );
+        _server = new Server(options, configuration, _ready, TextWriter.Synchronized(_log), archive.Time);
+        _running = Task.Run(() => _server.RunAsync(_shutdown));
+    }
+
+    /// <summary>The headers of the last answer to <see cref="SendAsync"/>.</summary>
+    public IReadOnlyDictionary<string, string> LastHeaders { get; private set; } = new Dictionary<string, string>();
+
+    /// <summary>The address of each node that is ready, by its name.</summary>
+    public IReadOnlyDictionary<string, Uri> Urls => _ready.Urls;
+
+    /// <summary>The node that gets the requests. At first it is the one with the lowest name.</summary>
+    public string Node { get; set; } = "";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async Task ReadyAsync()
+    {
+        var first = await Task.WhenAny(_ready.All, _running).WaitAsync(Hanging.Limit, Token);
+        if (first == _running)
+            throw new InvalidOperationException($"the server ended with {await _running}: {_log}");
+        Node = Urls.Keys.Min(StringComparer.Ordinal)!;
+    }
+
+    public async Task<ReadAnswer> ReadAsync(string path, string? apiKey = null)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(Urls[Node], path));
+        if (apiKey is not null)
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", apiKey);
+        using var response = await _client.SendAsync(request, Token);
+        return new ReadAnswer(
+            path,
+            (int)response.StatusCode,
+            response.Headers.ETag?.ToString(),
+            await response.Content.ReadAsStringAsync(Token)
+        );
+    }
+
+    public async Task<IReadOnlyList<ReadAnswer>> ReadAgainAsync(IEnumerable<ReadAnswer> before)
+    {
+        var now = new List<ReadAnswer>();
+        foreach (var answer in before)
+            now.Add(await ReadAsync(answer.Path));
+        return now;
+    }
+
+    public async Task AssertAnswersAsync(IReadOnlyList<ReadAnswer> before) =>
+        ReadAnswer.AssertAlike(before, await ReadAgainAsync(before));
+
+    /// <summary>Sends a request that must succeed; the result is its answer, which is JSON or nothing.</summary>
+    public async Task<JsonElement> SendAsync(
+        HttpMethod method,
+        string path,
+        string body,
+        string mediaType = "application/json",
+        params (string Name, string Value)[] headers
+    )
+    {
+        using var request = new HttpRequestMessage(method, new Uri(Urls[Node], path));
+        request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
+        // To the letter, because a repeated request is known by it.
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType);
+        foreach (var (name, value) in headers)
+            request.Headers.Add(name, value);
+        using var response = await _client.SendAsync(request, Token);
+        var answer = await response.Content.ReadAsStringAsync(Token);
+        Assert.True(response.IsSuccessStatusCode, $"{method} {path}: {answer}");
+        LastHeaders = response.Headers.ToDictionary(
+            header => header.Key,
+            header => string.Join(',', header.Value),
+            StringComparer.OrdinalIgnoreCase
+        );
+        return answer.Length == 0 ? default : JsonElement.Parse(answer);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _shutdown.Request();
+        // A start that failed was reported by ReadyAsync.
+        if (!_running.IsFaulted || _ready.All.IsCompleted)
+            await _running;
+        await _server.DisposeAsync();
+        _shutdown.Dispose();
+        _client.Dispose();
+        await _ready.DisposeAsync();
+        await _log.DisposeAsync();
+    }
+
+    /// <summary>Standard output of the server: <c>graindb ready node=NAME http=URL</c> for each node.</summary>
+    private sealed class ReadyLines(int nodes) : StringWriter(CultureInfo.InvariantCulture)
+    {
+        private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ConcurrentDictionary<string, Uri> Urls { get; } = new(StringComparer.Ordinal);
+
+        public Task All => _all.Task;
+
+        public override Task WriteLineAsync(string? value)
+        {
+            if (value?.Split(' ', '=') is ["graindb", "ready", "node", var node, "http", var url])
+                Urls[node] = new Uri(url);
+            if (Urls.Count == nodes)
+                _all.TrySetResult();
+            return Task.CompletedTask;
+        }
+    }
+}
