@@ -1,6 +1,8 @@
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>A cluster that serves nobody breaks no promise either, so tests of many seeds check that it worked.</summary>
+/// <summary>
+/// A cluster that serves nobody breaks no promise either, so tests of many seeds check that it worked.
+/// </summary>
 internal static class Progress
 {
     /// <summary>

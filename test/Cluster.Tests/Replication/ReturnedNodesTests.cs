@@ -35,7 +35,7 @@ public sealed class ReturnedNodesTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_came_back_serves_at_once_and_leads_after_it_has_settled()
     {
         using var directory = new TestDirectory();
@@ -86,7 +86,7 @@ public sealed class ReturnedNodesTests
             Assert.Null((await cluster.PutAsync(range.Order[1], range.Keyspace, "key", "through another")).Failure);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_grain_of_a_former_leader_makes_room_while_its_replica_is_busy()
     {
         using var directory = new TestDirectory();
