@@ -2,16 +2,16 @@ namespace GrainDb.Faults.Clusters;
 
 /// <summary>
 /// How the nodes of a cluster find each other: on several hosts by the cluster's own membership, on loopback by a
-/// directory. <c>GRAINDB_FAULTS_MEMBERSHIP</c> chooses <c>own</c> or <c>file</c> for all.
+/// directory. <c>GRAINDB_FAULTS_MEMBERSHIP</c> chooses <c>own</c> or <c>file</c> for all scenarios that leave it open.
 /// </summary>
 internal sealed class MembershipOptions(int nodes, INodeNetwork network, string workingDirectory)
 {
     private readonly int[] _ports = [.. Enumerable.Range(0, nodes).Select(_ => network.TakePort())];
 
     public bool IsOwn { get; } =
-        Environment.GetEnvironmentVariable("GRAINDB_FAULTS_MEMBERSHIP") is { Length: > 0 } chosen
-            ? chosen == "own"
-            : network is NamespaceNetwork;
+        network is LoopbackNetwork { HasOwnMembership: { } isOwn } ? isOwn
+        : Environment.GetEnvironmentVariable("GRAINDB_FAULTS_MEMBERSHIP") is { Length: > 0 } chosen ? chosen == "own"
+        : network is NamespaceNetwork;
 
     private string TokenFile => Path.Combine(workingDirectory, "join.token");
 
@@ -38,7 +38,14 @@ internal sealed class MembershipOptions(int nodes, INodeNetwork network, string 
     {
         if (!IsOwn)
             return;
-        await using var init = GrainDbProcess.Start(workingDirectory, "init", "--data", first.DataRoot);
+        await using var init = GrainDbProcess.StartThrough(
+            [first.Program],
+            workingDirectory,
+            first.Environment,
+            "init",
+            "--data",
+            first.DataRoot
+        );
         await init.EndsWellAsync(cancellationToken);
         File.Copy(Path.Combine(first.DataRoot, "join.token"), TokenFile);
     }

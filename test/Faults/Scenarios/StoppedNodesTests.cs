@@ -4,7 +4,7 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>SIGTERM under load: a rolling restart, and a rolling upgrade.</summary>
+/// <summary>SIGTERM under load: a rolling restart.</summary>
 public sealed class StoppedNodesTests
 {
     /// <summary>What an operator is promised.</summary>
@@ -27,38 +27,8 @@ public sealed class StoppedNodesTests
         await run.FinishWithoutFailedRequestAsync();
     }
 
-    [Fact]
-    public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
-    {
-        var release = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
-        Assert.SkipWhen(
-            string.IsNullOrEmpty(release),
-            "only if GRAINDB_FAULTS_RELEASE names the graindb of the last release"
-        );
-        await using var run = await FaultRun.StartAsync(
-            Unhurried,
-            new LoopbackNetwork(),
-            node => node.Program = release,
-            TestContext.Current.CancellationToken
-        );
-        var stops = new Dictionary<string, (TimeSpan From, TimeSpan To)>();
-        foreach (var node in run.Cluster.Nodes)
-        {
-            node.Program = GrainDbProcess.Binary;
-            stops[node.Name] = await RestartAsync(run, node);
-            await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
-        }
-
-        // When a node of 1969709 stops, it can close a connection on which a request is just arriving.
-        await run.FinishWithoutFailedRequestAsync(operation =>
-            operation.Answer.StartsWith("broken", StringComparison.Ordinal)
-            && operation.Returned >= stops[operation.Node].From
-            && operation.Invoked <= stops[operation.Node].To
-        );
-    }
-
     /// <returns>When the old process was told to stop, and when it had ended.</returns>
-    private static async Task<(TimeSpan From, TimeSpan To)> RestartAsync(FaultRun run, ClusterNode node)
+    internal static async Task<(TimeSpan From, TimeSpan To)> RestartAsync(FaultRun run, ClusterNode node)
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var since = run.History.Now;

@@ -1,0 +1,124 @@
+using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Recording;
+using Xunit;
+
+namespace GrainDb.Faults.Scenarios;
+
+/// <summary>
+/// A rolling upgrade under load. <c>GRAINDB_FAULTS_RELEASE</c> names the <c>graindb</c> of a release, and
+/// <c>GRAINDB_FAULTS_RELEASE_COMMIT</c> its commit. Without the commit it is held to all that the last release can do.
+/// </summary>
+public sealed class UpgradeTests
+{
+    private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
+
+    /// <summary>The last request of each client of <see cref="EveryRequest"/>.</summary>
+    private static readonly string[] LastRequests =
+    [
+        "transact",
+        "txn find",
+        "txn rollback",
+        "order wait",
+        "saga wait",
+        "eventual read",
+        "regions",
+        "keyspace delete",
+    ];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [LongFact]
+    public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
+    {
+        var program = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
+        Assert.SkipWhen(string.IsNullOrEmpty(program), "only if GRAINDB_FAULTS_RELEASE names the graindb of a release");
+        var commit = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE_COMMIT") ?? "";
+        var isFirstRelease = commit.StartsWith("1969709", StringComparison.Ordinal);
+
+        var network = new LoopbackNetwork { HasOwnMembership = !isFirstRelease };
+        await using var run = await FaultRun.StartAsync(Unhurried, network, node => node.Program = program, Token);
+        await (isFirstRelease ? UpgradeUnderKeysAsync(run) : UpgradeUnderEveryRequestAsync(run));
+    }
+
+    /// <summary>When a node of 1969709 stops, it can close a connection on which a request is just arriving.</summary>
+    private static async Task UpgradeUnderKeysAsync(FaultRun run)
+    {
+        var stops = new Dictionary<string, (TimeSpan From, TimeSpan To)>(StringComparer.Ordinal);
+        foreach (var node in run.Cluster.Nodes)
+            stops[node.Name] = await UpgradeAsync(run, node);
+
+        await run.FinishWithoutFailedRequestAsync(operation =>
+            operation.Answer.StartsWith("broken", StringComparison.Ordinal)
+            && operation.Returned >= stops[operation.Node].From
+            && operation.Invoked <= stops[operation.Node].To
+        );
+    }
+
+    private static async Task UpgradeUnderEveryRequestAsync(FaultRun run)
+    {
+        await using var load = new EveryRequest(run.History, Unhurried.Patience);
+        await load.StartAsync(run.Cluster.Nodes);
+        await EveryKindServedAsync(run, load);
+        var stops = new List<(TimeSpan From, TimeSpan To)>();
+        foreach (var node in run.Cluster.Nodes)
+        {
+            stops.Add(await UpgradeAsync(run, node));
+            await EveryKindServedAsync(run, load);
+        }
+
+        await load.StopAsync();
+        var refused = load.Requests.Where(IsRefused).ToList();
+        var failed = refused.Where(request => !IsOfEndedTransaction(request, stops)).ToList();
+        Report.Say($"{load.Requests.Count} other requests, {refused.Count - failed.Count} of ended transactions");
+        var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));
+        Assert.True(failed.Count == 0, $"{failed.Count} failed requests, such as:\n{string.Join('\n', examples)}");
+        await run.FinishWithoutFailedRequestAsync();
+    }
+
+    /// <summary>
+    /// A load balancer would send nothing to a node that does not listen or still starts. Some reads are for keys that
+    /// nobody has written.
+    /// </summary>
+    private static bool IsRefused(TimedRequest request) =>
+        request switch
+        {
+            { Answer.IsDone: true } or { Answer.Said: KeyClient.NotConnected } => false,
+            { Answer.Said: "503 unavailable" } => request.Answer.Text("detail")
+                != $"node {request.Node} is still starting",
+            { Kind: "txn get" or "eventual read", Answer.Said: "404 key_not_found" } => false,
+            _ => true,
+        };
+
+    /// <summary>An open transaction ends with its node, in any restart. Its client is told so for certain.</summary>
+    private static bool IsOfEndedTransaction(TimedRequest request, List<(TimeSpan From, TimeSpan To)> stops) =>
+        request
+            is {
+                Kind: "txn get" or "txn put" or "txn commit",
+                Answer: { Said: "410 txn_expired", Outcome: OperationOutcome.NotApplied }
+            }
+        && stops.Exists(stop => request.Returned >= stop.From);
+
+    /// <summary>Waits until the nodes, in their present mix of versions, have served clients of every kind.</summary>
+    private static async Task EveryKindServedAsync(FaultRun run, EveryRequest load)
+    {
+        var since = run.History.Now;
+        foreach (var kind in LastRequests)
+        {
+            await run.UntilAsync(
+                () =>
+                    load.Requests.Any(request =>
+                        request.Kind == kind && request.Invoked > since && request.Answer.IsDone
+                    ),
+                $"no {kind} succeeds"
+            );
+        }
+    }
+
+    private static async Task<(TimeSpan From, TimeSpan To)> UpgradeAsync(FaultRun run, ClusterNode node)
+    {
+        node.Program = GrainDbProcess.Binary;
+        var stop = await StoppedNodesTests.RestartAsync(run, node);
+        await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
+        return stop;
+    }
+}
