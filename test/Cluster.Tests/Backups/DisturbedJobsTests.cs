@@ -84,7 +84,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_crash_leaves_neither_a_backup_nor_a_keyspace()
     {
         var backup = await _nodes.WhileHeldAsync(new("a"), async _ =>

@@ -108,7 +108,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
         await _cluster.UntilAsync(() => Task.FromResult(range.LeaderOn(first)?.Changes.Watchers == 0));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_cursor_at_the_threshold_is_served_one_below_is_gone_and_one_of_the_future_is_refused()
     {
         var range = await WatchedRange.CreateAsync(_cluster, "old");

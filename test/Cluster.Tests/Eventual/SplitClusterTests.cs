@@ -32,7 +32,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(ConflictPolicy.Siblings)]
     [InlineData(ConflictPolicy.LastWriterWins)]
     public async Task What_both_sides_of_a_cut_wrote_is_there_after_it_or_in_the_list_of_conflicts(

@@ -120,7 +120,7 @@ public sealed class UpkeepTests : IDisposable
             Assert.Single(await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
     }
 
-    [Fact]
+    [LongFact]
     public async Task What_is_deleted_everywhere_is_forgotten_and_does_not_come_back()
     {
         var soon = EventualOptions.Default with

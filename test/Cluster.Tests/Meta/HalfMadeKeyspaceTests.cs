@@ -15,7 +15,7 @@ public sealed class HalfMadeKeyspaceTests
 {
     private static readonly KeyspaceDescriptor Half = new() { Name = "half", ReplicationFactor = 2 };
 
-    [Fact]
+    [LongFact]
     public async Task It_is_finished_also_while_the_first_bootstrap_node_is_down()
     {
         using var directory = new TestDirectory();

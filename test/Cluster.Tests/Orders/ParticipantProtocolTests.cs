@@ -33,7 +33,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
         UndoneByOperator,
     }
 
-    [Fact]
+    [LongFact]
     public async Task Every_short_sequence_of_calls_ends_as_the_model_says()
     {
         var sku = cluster.NewName("article");
@@ -172,7 +172,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
             );
     }
 
-    [Fact]
+    [LongFact]
     public async Task Random_orders_of_many_steps_at_once_conserve_stock_and_money()
     {
         var gen = Gen.Select(Gen.Int[0, 4], Gen.Int[0, 2], Gen.Bool, Gen.Bool).Array[20, 60];

@@ -15,7 +15,7 @@ public sealed class DueSplitsTests
 
     private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task A_large_range_is_split_and_its_parts_go_to_nodes_that_had_none()
     {
         using var directory = new TestDirectory();

@@ -99,7 +99,7 @@ public sealed class RangeLifeTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_lost_replica_directory_is_broken_and_not_empty()
     {
         using var directory = new TestDirectory();

@@ -24,7 +24,7 @@ public sealed class ForcedFailoverTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task A_forced_failover_loses_the_writes_after_its_timestamp_and_the_returning_region_lists_them()
     {
         await using var cluster = await StartAsync(nodes: 1, readers: "us");

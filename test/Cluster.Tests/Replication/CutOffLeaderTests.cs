@@ -129,7 +129,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task Of_two_leaders_one_is_heard_and_the_other_follows_when_it_hears_of_it()
     {
         // The old leader stays, however long the election takes.

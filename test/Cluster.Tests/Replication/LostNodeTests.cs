@@ -71,7 +71,7 @@ public sealed class LostNodeTests : IAsyncLifetime
         await load.AssertTrueAsync(first);
     }
 
-    [Fact]
+    [LongFact]
     public async Task All_nodes_killed_at_once_come_back_with_everything()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");

@@ -55,7 +55,7 @@ public sealed class ReturnedNodesTests
         await cluster.UntilAsync(() => Task.FromResult(range.Leads(best)));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_came_back_forwards_while_its_own_replica_does_not_open()
     {
         using var directory = new TestDirectory();

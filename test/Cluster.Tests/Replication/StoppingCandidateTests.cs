@@ -9,7 +9,7 @@ namespace GrainDb.Cluster.Tests.Replication;
 
 public sealed class StoppingCandidateTests
 {
-    [Fact]
+    [LongFact]
     public async Task A_node_whose_time_to_stop_is_up_does_not_wait_for_an_election_without_quorum()
     {
         using var directory = new TestDirectory();

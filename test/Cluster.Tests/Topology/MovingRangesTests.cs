@@ -75,7 +75,7 @@ public sealed class MovingRangesTests : IAsyncLifetime
         await AssertAllThereAsync(0);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_lost_node_is_replaced_and_can_be_removed_while_it_is_down()
     {
         await _cluster.KillAsync(_cluster.Nodes[Last]);

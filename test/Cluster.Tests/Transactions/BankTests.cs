@@ -45,7 +45,7 @@ public sealed class BankTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_total_stays_while_a_node_is_killed_and_comes_back()
     {
         var clients = Enumerable.Range(0, Clients).Select(client => TransferAsync(client, client % 2)).ToList();

@@ -39,7 +39,7 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task What_the_others_have_not_heard_of_is_carried_out_there_first()
     {
         var anchor = await TransactionClient.CreateAsync(_cluster, "anchor");

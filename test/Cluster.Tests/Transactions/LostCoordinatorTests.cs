@@ -39,7 +39,7 @@ public sealed class LostCoordinatorTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Between_prepare_and_decision_nothing_comes_of_its_transaction()
     {
         var gate = _cluster.Service<GatedDecisions>(2);

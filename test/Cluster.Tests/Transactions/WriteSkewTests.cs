@@ -32,7 +32,7 @@ public sealed class WriteSkewTests : IAsyncLifetime
         Assert.Equal(0, await SkewsAsync(IsolationLevel.Serializable, Effort.Of(40, 1_000)));
 
     /// <summary>It is permitted, and happens whenever both read before either commits.</summary>
-    [Fact]
+    [LongFact]
     public async Task Snapshots_do() => Assert.True(await SkewsAsync(IsolationLevel.Snapshot, AtOnce) > 0);
 
     private async Task<int> SkewsAsync(IsolationLevel isolation, int tries)

@@ -12,7 +12,7 @@ public sealed class StoppedNodesTests
 
     private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_restarted_one_after_the_other_fail_no_request()
     {
         await using var run = await FaultRun.StartAsync(
@@ -21,7 +21,7 @@ public sealed class StoppedNodesTests
             null,
             TestContext.Current.CancellationToken
         );
-        foreach (var round in run.Rounds(Effort.Of(1, 3)))
+        foreach (var round in run.Rounds(few: 3))
             await RestartAsync(run, run.Cluster.Nodes[round % FaultRun.Nodes]);
 
         await run.FinishWithoutFailedRequestAsync();

@@ -13,7 +13,7 @@ public sealed class CollectorTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Theory]
+    [LongTheory]
     [InlineData(
         "grpc",
         "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
