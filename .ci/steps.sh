@@ -30,6 +30,11 @@ export GRAINDB_TEST_JOURNAL=$scratch/journal # test/Support/TestJournal.cs
 
 say() { printf '%s\n' "$*"; }
 
+fail_with() { # what is wrong
+    failed=$((failed + 1))
+    failures+=("  $*")
+}
+
 end_group() {
     local i
     if [ -n "$group" ] && kill -TERM -- "-$group" 2>/dev/null; then
@@ -64,7 +69,7 @@ execute() {
     local limit=$1 started=$SECONDS processor job
     shift
     [ -z "$deadline" ] || [ $((started + limit)) -le "$deadline" ] || limit=$((deadline - started))
-    [ "$limit" -gt 0 ] || { failed=$((failed + 1)) failures+=("  the $deadline s of this run are over"); close; }
+    [ "$limit" -gt 0 ] || { fail_with "the $deadline s of this run are over" && close; }
     processor=$(processor_seconds) code=0 hung=
     mkdir -p "$GRAINDB_TEST_JOURNAL"
     set -m # a process group of its own

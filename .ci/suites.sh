@@ -29,7 +29,7 @@ files_of() {
 
 # queries_of FILE: xUnit's queries for what the short form leaves out. With Effort that is a whole class.
 queries_of() {
-    local trait='[Form=long]'
+    local trait='/[Form=long]'
     if grep -qE '\bEffort\.' "$1"; then trait=; fi
     awk -v trait="$trait" '
         $1 == "namespace" { space = substr($2, 1, length($2) - 1) }
