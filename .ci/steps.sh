@@ -181,6 +181,11 @@ install_packages() {
     say "      installing ${missing[*]} ($took)"
 }
 
+# A busy machine is slow, so this fails nothing.
+mind_budget() { # what seconds budget
+    [ "$2" -le "$3" ] || say "note  $1 took $2 s, and its budget is $3 s"
+}
+
 say_slowest_tests() {
     [ -s "$scratch/journals" ] || return 0
     say "the slowest tests:"

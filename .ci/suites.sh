@@ -9,9 +9,12 @@ values_of() { # suite kind: one value a line
         inside && /^ / && $1 == kind { for (i = 2; i <= NF; i++) print $i }' .ci/suites
 }
 
-# long_files PATH...: the files there with tests that `dotnet test` skips or shortens.
+# A class with one of these tries more cases in the long form, or other ones: Effort, and the properties of CsCheck.
+varies='\bEffort\.|\.Sample(Async)?\('
+
+# long_files PATH...: the files there with tests that `dotnet test` skips, shortens or holds to fixed cases.
 long_files() {
-    git grep --untracked -lE '\bLong(Fact|Theory)\b|\bEffort\.|\bExplicit *= *true' -- "$@" ':!test/Support' |
+    git grep --untracked -lE "$varies"'|\bLong(Fact|Theory)\b|\bExplicit *= *true' -- "$@" ':!test/Support' |
         grep '\.cs$' || true
 }
 
@@ -27,10 +30,10 @@ files_of() {
     long_files "${own[@]}" "${others[@]}"
 }
 
-# queries_of FILE: xUnit's queries for what the short form leaves out. With Effort that is a whole class.
+# queries_of FILE: xUnit's queries for what the short form leaves out. If cases vary, that is a whole class.
 queries_of() {
     local trait='/[Form=long]'
-    if grep -qE '\bEffort\.' "$1"; then trait=; fi
+    if grep -qE "$varies" "$1"; then trait=; fi
     awk -v trait="$trait" '
         $1 == "namespace" { space = substr($2, 1, length($2) - 1) }
         /^public / && match($0, /class [A-Za-z0-9]+(Tests|Properties)/) {

@@ -19,7 +19,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [LongTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Requests_of_every_kind_are_answered_by_the_successor_and_take_effect_once(bool isKilled)
@@ -85,7 +85,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
             );
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_meta_range_is_read_and_written_at_its_next_leader()
     {
         await _nodes.StartAsync(nodes: 4);
