@@ -27,13 +27,16 @@ public static class TestPorts
     /// A free port below those that the kernel hands out by itself. It must still be free when the server starts, or
     /// starts again, and other tests open many sockets in the meantime.
     /// </summary>
-    public static int Take()
+    public static int Take() => TakeRow(1);
+
+    /// <summary>The first of several such ports in a row, as an embedded database with regions needs them.</summary>
+    public static int TakeRow(int count)
     {
         while (true)
         {
-            var port = Random.Shared.Next(LowestPort, Math.Min(FirstTestingHostPort, FirstEphemeralPort));
-            if (TryReserve(port) && IsFree(port))
-                return port;
+            var first = Random.Shared.Next(LowestPort, Math.Min(FirstTestingHostPort, FirstEphemeralPort) - count);
+            if (Enumerable.Range(first, count).All(port => TryReserve(port) && IsFree(port)))
+                return first;
         }
     }
 

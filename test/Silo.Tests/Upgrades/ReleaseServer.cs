@@ -13,6 +13,9 @@ namespace GrainDb.Silo.Tests.Upgrades;
 /// <summary>Today's server, in this process, on the data of an archive and with its clock and its admin key.</summary>
 internal sealed class ReleaseServer : IAsyncDisposable
 {
+    /// <summary>Of any archive. Each region serves on a port of its own.</summary>
+    private const int MostRegions = 3;
+
     private readonly ShutdownSignal _shutdown = new();
     private readonly StringWriter _log = new(CultureInfo.InvariantCulture);
     private readonly HttpClient _client = new();
@@ -34,9 +37,10 @@ internal sealed class ReleaseServer : IAsyncDisposable
                 common.Concat(settings).ToDictionary(each => $"GrainDb:{each.Key}", string? (each) => each.Value)
             )
             .Build();
+        var http = $"http://127.0.0.1:{TestPorts.TakeRow(MostRegions)}";
         var options = ServerOptionsReader.Read(
             configuration,
-            new Dictionary<string, string> { ["Data"] = archive["data"], ["Http"] = "http://127.0.0.1:0" }
+            new Dictionary<string, string> { ["Data"] = archive["data"], ["Http"] = http }
         );
 
         // First requests wait for elections, and for transactions that were cut off.
