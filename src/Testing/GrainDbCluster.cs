@@ -33,6 +33,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>A cluster that was given little patience still needs time to end.</summary>
+    private static readonly TimeSpan LeastTimeToEnd = TimeSpan.FromMinutes(2);
+
     private readonly ClusterPlan _plan;
 
     /// <summary>The Orleans cluster of each region.</summary>
@@ -243,6 +246,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     }
 
     /// <summary>Ends all nodes, and deletes their data unless you named its directory.</summary>
+    /// <exception cref="TimeoutException">They did not end in time.</exception>
     public async ValueTask DisposeAsync()
     {
         Network.Heal();
@@ -252,10 +256,12 @@ public sealed class GrainDbCluster : IAsyncDisposable
                 Kill(node);
         }
 
-        await BuryAsync(); // or those that stop would try to hand something over to the dead
-        await Task.WhenAll(_nodes.Select(StopAsync).Concat(_killed.Select(killed => killed.Ending)));
+        // Without this those that stop would try to hand something over to the dead.
+        await WaitForEndAsync(BuryAsync(), "the burial of killed nodes");
+        await WaitForEndAsync(Task.WhenAll(_nodes.Select(StopAsync)), "the stop of the nodes");
+        await WaitForEndAsync(Task.WhenAll(_killed.Select(killed => killed.Ending)), "the code of killed nodes");
         foreach (var region in _silos.Values)
-            await region.DisposeAsync();
+            await WaitForEndAsync(region.DisposeAsync().AsTask(), "the disposal of the silos");
         _membershipTurn.Dispose();
         foreach (var node in _nodes)
             node.Http.Dispose();
@@ -454,6 +460,19 @@ public sealed class GrainDbCluster : IAsyncDisposable
                 .Refresh(default, CancellationToken.None);
     }
 
+    private async Task WaitForEndAsync(Task ending, string what)
+    {
+        var limit = _plan.Patience > LeastTimeToEnd ? _plan.Patience : LeastTimeToEnd;
+        try
+        {
+            await ending.WaitAsync(limit, CancellationToken.None);
+        }
+        catch (TimeoutException exception) when (!ending.IsCompleted)
+        {
+            throw new TimeoutException($"{what} has not ended after {limit}{WhatNodesSaid(_nodes)}", exception);
+        }
+    }
+
     private void Require(ClusterNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -461,11 +480,13 @@ public sealed class GrainDbCluster : IAsyncDisposable
             throw new ArgumentException($"{node} belongs to another cluster", nameof(node));
     }
 
-    private string WhatNodesSaid() =>
+    private string WhatNodesSaid() => WhatNodesSaid(_nodes.Where(node => !node.IsKilled));
+
+    private static string WhatNodesSaid(IEnumerable<ClusterNode> nodes) =>
         string.Concat(
-            _nodes
-                .Where(node => !node.IsKilled)
-                .Select(node => $"{Environment.NewLine}---- {node}{Environment.NewLine}{node.Events.Last(LinesOfEach)}")
+            nodes.Select(node =>
+                $"{Environment.NewLine}---- {node}{Environment.NewLine}{node.Events.Last(LinesOfEach)}"
+            )
         );
 
     private void Configure(ISiloBuilder silo, int index)
