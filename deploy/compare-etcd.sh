@@ -170,6 +170,12 @@ mapfile -t graindb_pids < <(for i in 1 2 3; do cut -d ' ' -f 1 "$GRAINDB_DATA/ru
 say "filling $KEYS keys on either side"
 "$loadtool" fill --endpoints "$(graindb_url 1)" --keys "$KEYS" >"$scratch/fill" 2>&1 ||
     { cat "$scratch/fill"; fail "GrainDb was not filled"; }
+if [[ $cases == *-all-* ]]; then # loadtool checks the values that it reads, so wrk must not write them
+    curl -sf -m 30 -o /dev/null -X PUT -H 'Content-Type: application/json' -d '{"partitions":1}' \
+        "$(graindb_url 1)/v1/keyspaces/spread" || fail "the keyspace spread was not created"
+    "$loadtool" fill --endpoints "$(graindb_url 1)" --keyspace spread --keys "$KEYS" >"$scratch/fill" 2>&1 ||
+        { cat "$scratch/fill"; fail "the keyspace spread was not filled"; }
+fi
 held=0
 for ((i = 0; i < 60; i++)); do
     WORK=fill FROM=$((held > 1000 ? held - 1000 : 0)) \
@@ -207,7 +213,8 @@ drive_go() { # protocol work url clients seconds [rate]
 drive_loadtool() { # work url clients seconds keys
     local json=$scratch/load.json
     "$loadtool" run --workload "$1" --endpoints "$2" --clients "$3" --duration "$4s" --warmup 0s --keys "$5" \
-        ${RANGES:+--ranges "$RANGES"} --json "$json" >/dev/null || fail "loadtool failed"
+        ${RANGES:+--ranges "$RANGES"} ${KEYSPACE:+--keyspace "$KEYSPACE"} --json "$json" >/dev/null ||
+        fail "loadtool failed"
     grep -q '"errors": {}' "$json" ||
         { printf 'loadtool, %s: ' "$1"; tr -d ' \n' <"$json" | grep -o '"errors":{[^}]*}'; } >&2
     tr -d ' \n' <"$json" | awk -v work="$1" '{
@@ -269,7 +276,7 @@ run() { # side case seconds
     if [ "$side" = grpc ]; then
         drive_go grpc "$work" "$url" "$clients" "$seconds"
     elif [[ $name == *-all-* ]]; then
-        drive_loadtool "$work" "$url" "$clients" "$seconds" "$KEYS"
+        KEYSPACE=spread drive_loadtool "$work" "$url" "$clients" "$seconds" "$KEYS"
     else
         WORK=$work drive_wrk "$side" "$url" "$clients" "$seconds"
     fi
