@@ -11,6 +11,12 @@ internal interface IRegionNetwork
     /// <summary>A node that answers nothing for this long counts as down until it answers again.</summary>
     TimeSpan Silence => TimeSpan.FromMilliseconds(700);
 
+    /// <summary>
+    /// False if all regions start and stop together and nothing lies between them. A starting node then waits for all
+    /// of its links.
+    /// </summary>
+    bool CanBeCut => true;
+
     /// <summary>How long each message is held back, so that one machine can show what distance costs.</summary>
     TimeSpan Delay => TimeSpan.Zero;
 

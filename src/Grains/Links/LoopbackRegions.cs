@@ -34,6 +34,8 @@ internal sealed class LoopbackRegions(IReadOnlyDictionary<string, string> region
 
         public TimeSpan Delay => delay;
 
+        public bool CanBeCut => false;
+
         /// <summary>No link can be cut silently here, so silence only means that the machine is busy.</summary>
         public TimeSpan Silence => TimeSpan.FromSeconds(30);
 

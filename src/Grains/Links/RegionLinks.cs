@@ -66,7 +66,9 @@ internal sealed class RegionLinks(
                 var passed = TimeSpan.FromTicks(Math.Min(time.GetElapsedTime(ticked).Ticks, 2 * Round.Ticks));
                 (ticked, running) = (time.GetTimestamp(), running + passed);
                 await FollowNetworkAsync(stopping);
-                far.IsSettled |= running > StartPatience || _links.All(link => link.Value.Link.HasTried);
+                far.IsSettled |= network.CanBeCut
+                    ? running > StartPatience || _links.All(link => link.Value.Link.HasTried)
+                    : far.All.All(node => node.Value.Silo is not null);
                 Tick(passed);
                 timer.Period = _links.IsEmpty ? IdleRound : Round;
             } while (await timer.WaitForNextTickAsync(stopping));

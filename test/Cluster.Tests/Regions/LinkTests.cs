@@ -157,10 +157,71 @@ public sealed class LinkTests
         await connection.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token);
     }
 
+    [Fact]
+    public async Task A_node_whose_regions_cannot_be_cut_waits_for_the_one_that_starts_last()
+    {
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
+            new GrainDbClusterOptions
+            {
+                Regions = ["eu", "us"],
+                Nodes = 1,
+                Patience = Hanging.Limit,
+            }
+        );
+        var services = cluster.Nodes[0].Services;
+        var network = new LoopbackRegions(
+            new Dictionary<string, string>(StringComparer.Ordinal) { ["early"] = "eu", ["late"] = "us" },
+            TimeSpan.Zero
+        );
+        var (counted, far) = (new CountedAttempts(network.Of("early")), new FarNodes());
+        using var early = ActivatorUtilities.CreateInstance<RegionLinks>(services, counted, far);
+        using var late = ActivatorUtilities.CreateInstance<RegionLinks>(services, network.Of("late"), new FarNodes());
+
+        var earlyLife = await StartAsync(early);
+        await cluster.UntilAsync(() => Task.FromResult(counted.Attempts >= 3));
+        var wasSettledAlone = far.IsSettled;
+        var lateLife = await StartAsync(late);
+        await cluster.UntilAsync(() => Task.FromResult(far.IsSettled));
+        var found = far.All["late"].Silo;
+        await Task.WhenAll(earlyLife.OnStop(Token), lateLife.OnStop(Token));
+
+        Assert.False(wasSettledAlone);
+        Assert.NotNull(found);
+
+        async Task<SiloLifecycleSubject> StartAsync(RegionLinks links)
+        {
+            var lifecycle = ActivatorUtilities.CreateInstance<SiloLifecycleSubject>(services);
+            links.Participate(lifecycle);
+            await lifecycle.OnStart(Token);
+            return lifecycle;
+        }
+    }
+
     private static async Task<string?> CodeOfAsync(Task<HttpResponseMessage> request)
     {
         using var answer = await request;
         return (await answer.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("code").GetString();
+    }
+
+    private sealed class CountedAttempts(IRegionNetwork network) : IRegionNetwork
+    {
+        private int _attempts;
+
+        public int Attempts => Volatile.Read(ref _attempts);
+
+        public IReadOnlyDictionary<string, string> Nodes => network.Nodes;
+
+        public TimeSpan Silence => network.Silence;
+
+        public bool CanBeCut => network.CanBeCut;
+
+        public Task<Stream> ConnectAsync(string node, CancellationToken cancellationToken)
+        {
+            Interlocked.Increment(ref _attempts);
+            return network.ConnectAsync(node, cancellationToken);
+        }
+
+        public IDisposable Listen(Func<Stream, Task> serve) => network.Listen(serve);
     }
 
     /// <summary>Takes one range for being on us1.</summary>

@@ -23,7 +23,7 @@ internal sealed record ReadAnswer(string Path, int Status, string? Etag, string 
     private static IEnumerable<string> Differences(ReadAnswer before, ReadAnswer now)
     {
         if ((before.Status, before.Etag) != (now.Status, now.Etag))
-            return [$"{before.Path}: was {before.Status} {before.Etag}, is {now.Status} {now.Etag}"];
+            return [$"{before.Path}: was {before.Status} {before.Etag}, is {now.Status} {now.Etag} {now.Body}"];
         if (!before.Body.StartsWith('{'))
             return before.Body == now.Body ? [] : [$"{before.Path}: was {before.Body}, is {now.Body}"];
         using var old = JsonDocument.Parse(before.Body);
