@@ -41,6 +41,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// <summary>The Orleans cluster of each region.</summary>
     private readonly Dictionary<string, InProcessTestCluster> _silos = new(StringComparer.Ordinal);
 
+    private readonly ReservedPorts _ports = new();
     private readonly LoopbackRegions? _regions;
     private readonly ClusterNode[] _nodes;
 
@@ -69,8 +70,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
 #pragma warning disable ORLEANSEXP003 // The directory that the product uses: see docs/adr/0008-file-membership.md.
             builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
-            var (port, _) = builder.PortAllocator.AllocateConsecutivePortPairs(region.Count());
-            nodes.AddRange(region.Select((node, index) => new ClusterNode(node.Name, region.Key, port + index)));
+            nodes.AddRange(region.Select(node => new ClusterNode(node.Name, region.Key, _ports.Take())));
             builder.ConfigureSiloHost(
                 (_, host) =>
                     host.ConfigureContainer(new DefaultServiceProviderFactory(), services =>
@@ -80,7 +80,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
             builder.ConfigureSilo(
                 (options, silo) => Configure(silo, nodes.FindIndex(node => node.Name == options.SiloName))
             );
-            _silos[region.Key] = builder.Build();
+            _silos[region.Key] = new InProcessTestCluster(builder.Options, _ports);
         }
 
         _nodes = [.. nodes];
@@ -262,6 +262,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         await WaitForEndAsync(Task.WhenAll(_killed.Select(killed => killed.Ending)), "the code of killed nodes");
         foreach (var region in _silos.Values)
             await WaitForEndAsync(region.DisposeAsync().AsTask(), "the disposal of the silos");
+        _ports.Dispose();
         _membershipTurn.Dispose();
         foreach (var node in _nodes)
             node.Http.Dispose();
@@ -277,10 +278,9 @@ public sealed class GrainDbCluster : IAsyncDisposable
             await BuryAsync(); // a silo joins only when it reaches all that are said to run
         try
         {
-            var (port, _) = _silos[node.Region].PortAllocator.AllocateConsecutivePortPairs(1);
             node.Silo = await _silos[node.Region]
                 .CreateSiloAsync(
-                    new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = port },
+                    new InProcessTestSiloSpecificOptions { SiloName = node.Name, SiloPort = _ports.Take() },
                     limit.Token
                 );
             if (_plan.ServesHttp)
