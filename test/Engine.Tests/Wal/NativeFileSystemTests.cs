@@ -118,21 +118,6 @@ public sealed class NativeFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void An_allocation_beyond_the_disk_is_refused_and_leaves_nothing()
-    {
-        DurableDirectory.Create(_files, _directory);
-        using var file = _files.Create(Path.Combine(_directory, "a"));
-        file.Preallocate(4096);
-        var tooMuch = _files.FreeBytes(_directory) + (1L << 40);
-
-        var exception = Assert.ThrowsAny<IOException>(() => file.Preallocate(tooMuch));
-
-        // ENOSPC, or EFBIG above the largest file.
-        Assert.True(exception is DiskFullException or WalIOException { Errno: 27 }, $"{exception}");
-        Assert.Equal(4096, file.Length);
-    }
-
-    [Fact]
     public void A_second_user_of_a_data_directory_gets_a_clear_error()
     {
         using (DirectoryLock.Acquire(_files, _directory))
@@ -167,46 +152,22 @@ public sealed class NativeFileSystemTests : IDisposable
         DirectoryLock.Acquire(_files, _directory).Dispose();
     }
 
-    /// <summary>
-    /// EIO injected into the system calls by strace: the case in which .NET's own flush returns normally. The injected
-    /// run is this test program again, with <see cref="Injected_run"/> alone.
-    /// </summary>
+    /// <summary>The case in which .NET's own flush returns normally.</summary>
     [Theory]
     [InlineData("fdatasync")]
     [InlineData("pwrite64")]
-    public async Task An_error_injected_into_a_system_call_breaks_the_log(string call)
-    {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/usr/bin/strace"), "needs strace");
-        var start = new ProcessStartInfo(
-            "/usr/bin/strace",
-            [
-                "-f",
-                "-qq",
-                "-o",
-                "/dev/null",
-                "-P",
-                Path.Combine(_directory, "wal-00000000000000000001.log"),
-                "-e",
-                $"inject={call}:error=EIO:when=2+",
-                Path.Combine(AppContext.BaseDirectory, typeof(NativeFileSystemTests).Assembly.GetName().Name!),
-                "-method",
-                $"*.{nameof(NativeFileSystemTests)}.{nameof(Injected_run)}",
-            ]
-        )
-        {
-            UseShellExecute = false,
-            RedirectStandardOutput = true,
-        };
-        start.Environment[InjectionVariable] = _directory;
-        using var process = Process.Start(start)!;
-        var output = await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
-        await process.WaitForExitAsync(TestContext.Current.CancellationToken);
+    public Task An_error_injected_into_a_system_call_breaks_the_log(string call) =>
+        InjectAsync(nameof(Injected_run), "wal-00000000000000000001.log", $"{call}:error=EIO:when=2+");
 
-        Assert.SkipWhen(output.Length == 0 && process.ExitCode != 0, "strace may not trace here");
-        Assert.True(process.ExitCode == 0, output);
-        Assert.Contains("Skipped: 0", output, StringComparison.Ordinal);
-        Assert.True(File.Exists(Path.Combine(_directory, "seen")));
-    }
+    /// <summary>
+    /// Never ask the real disk for too much: ext4 gives the file all free blocks before it refuses, and for that moment
+    /// every program of the machine has a full disk. Without fallocate, the file has grown when the error comes.
+    /// </summary>
+    [Theory]
+    [InlineData("fallocate:error=ENOSPC")]
+    [InlineData("fallocate:error=EOPNOTSUPP pwrite64:error=ENOSPC:when=2+")]
+    public Task An_allocation_beyond_the_disk_is_refused_and_leaves_nothing(string injections) =>
+        InjectAsync(nameof(Injected_allocation), "a", injections.Split(' '));
 
     [Fact]
     public void Injected_run()
@@ -222,6 +183,55 @@ public sealed class NativeFileSystemTests : IDisposable
         Assert.Equal(acknowledged, log.ReadAll());
         Assert.Throws<WalBrokenException>(() => log.Append(2));
         File.WriteAllText(Path.Combine(directory!, "seen"), "");
+    }
+
+    [Fact]
+    public void Injected_allocation()
+    {
+        var directory = Environment.GetEnvironmentVariable(InjectionVariable);
+        Assert.SkipWhen(directory is null, "runs under strace only");
+        DurableDirectory.Create(_files, directory!);
+        using var file = _files.Create(Path.Combine(directory!, "a"));
+        file.SetLength(4096);
+
+        Assert.Throws<DiskFullException>(() => file.Preallocate(4 << 20));
+
+        Assert.Equal(4096, file.Length);
+        File.WriteAllText(Path.Combine(directory!, "seen"), "");
+    }
+
+    /// <summary>Runs one test of this class in another process, where strace makes calls on a file fail.</summary>
+    private async Task InjectAsync(string test, string file, params string[] injections)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/usr/bin/strace"), "needs strace");
+        var start = new ProcessStartInfo(
+            "/usr/bin/strace",
+            [
+                "-f",
+                "-qq",
+                "-o",
+                "/dev/null",
+                "-P",
+                Path.Combine(_directory, file),
+                .. injections.Select(injection => $"--inject={injection}"),
+                Path.Combine(AppContext.BaseDirectory, typeof(NativeFileSystemTests).Assembly.GetName().Name!),
+                "-method",
+                $"*.{nameof(NativeFileSystemTests)}.{test}",
+            ]
+        )
+        {
+            UseShellExecute = false,
+            RedirectStandardOutput = true,
+        };
+        start.Environment[InjectionVariable] = _directory;
+        using var process = Process.Start(start)!;
+        var output = await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
+        await process.WaitForExitAsync(TestContext.Current.CancellationToken);
+
+        Assert.SkipWhen(output.Length == 0 && process.ExitCode != 0, "strace may not trace here");
+        Assert.True(process.ExitCode == 0, output);
+        Assert.Contains("Skipped: 0", output, StringComparison.Ordinal);
+        Assert.True(File.Exists(Path.Combine(_directory, "seen")));
     }
 
     private WriteAheadLog Open(string directory) =>
