@@ -326,7 +326,20 @@ public sealed class GrainDbCluster : IAsyncDisposable
         node.Server?.Kill();
         FilesOf(node).Crash();
         Network.Kill(node.Silo.ServiceProvider.GetRequiredService<NetworkMember>());
-        _killed.Enqueue((node.Region, node.Silo.SiloAddress, _silos[node.Region].KillSiloAsync(node.Silo)));
+        _killed.Enqueue((node.Region, node.Silo.SiloAddress, EndKilledAsync(_silos[node.Region], node.Silo)));
+    }
+
+    /// <summary>
+    /// Orleans stops a silo that reads of its own death. A kill that comes second does not wait for that stop, and
+    /// would dispose the host in the middle of it.
+    /// </summary>
+    private static async Task EndKilledAsync(InProcessTestCluster region, InProcessSiloHandle handle)
+    {
+        var silo = handle.ServiceProvider.GetRequiredService<Orleans.Runtime.Silo>();
+        await silo.StopAsync(new CancellationToken(canceled: true))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await silo.SiloTerminated;
+        await region.KillSiloAsync(handle);
     }
 
     internal static CrashableFileSystem FilesOf(ClusterNode node) =>
