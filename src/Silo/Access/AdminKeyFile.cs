@@ -10,7 +10,8 @@ namespace GrainDb.Silo.Access;
 /// <summary>
 /// Creates an admin key, and writes its secret to a file that only the server's user can read. The steps are: (1) write
 /// the secret to <c>FILE.new</c>, (2) store the key, (3) rename the file. So the file never holds a key that was not
-/// stored, and the next start completes what a crash left after (2).
+/// stored, and the next start completes what a crash left after (2). A file that has the name already is kept under
+/// another one, because it may be the only key of another database.
 /// </summary>
 internal sealed class AdminKeyFile(
     IApiKeyStore keys,
@@ -30,8 +31,9 @@ internal sealed class AdminKeyFile(
     /// <returns>What to tell the operator.</returns>
     public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken)
     {
+        var aside = AsideOf(path);
         if (await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken))
-            return $"the first admin key is in {path}";
+            return $"the first admin key is in {path}" + (Path.Exists(aside) ? $"; the earlier file is now {aside}" : "");
         var current = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
         return $"the oldest admin key is '{current.Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
     }
@@ -56,6 +58,9 @@ internal sealed class AdminKeyFile(
             ApiKeysApi.Describe(key)
         );
     }
+
+    private static string AsideOf(string path) =>
+        Enumerable.Range(1, int.MaxValue).Select(number => $"{path}.old{number}").First(name => !Path.Exists(name));
 
     private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
 
@@ -86,7 +91,9 @@ internal sealed class AdminKeyFile(
                 StatusCodes.Status201Created,
                 ApiKeysApi.Describe(key)
             );
-            File.Move(pending, path, overwrite: true);
+            if (File.Exists(path))
+                File.Move(path, AsideOf(path));
+            File.Move(pending, path);
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -9,12 +9,13 @@ public static class DataDirectories
 {
     /// <summary>Creates the directory if it does not exist, and writes a test file in it.</summary>
     /// <exception cref="StartRefusedException">The process cannot write in the directory.</exception>
-    public static void RequireUsable(string setting, string directory)
+    public static void RequireUsable(string setting, string directory, Action<string> create)
     {
+        ArgumentNullException.ThrowIfNull(create);
         var probe = Path.Combine(directory, $".writable-{Environment.ProcessId}");
         try
         {
-            Directory.CreateDirectory(directory);
+            create(directory);
             File.WriteAllBytes(probe, [1]);
             File.Delete(probe);
         }

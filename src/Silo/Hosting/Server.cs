@@ -7,6 +7,7 @@ using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Membership;
 using GrainDb.Silo.Telemetry;
+using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -335,10 +336,10 @@ public sealed class Server : IAsyncDisposable
 
     private void Prepare()
     {
-        DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory);
+        DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory, SecretFile.CreateDirectory);
         Founding.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
-            DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!);
+            DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!, SecretFile.CreateDirectory);
         if (_options is EmbeddedOptions { Regions.Count: > 0 } several)
             _addresses = EmbeddedRegions.Addresses(several);
         foreach (var http in _addresses)
@@ -367,7 +368,8 @@ public sealed class Server : IAsyncDisposable
                 if (node is { Membership: MembershipChoice.Own, ClusterPort: not 0 })
                     FreePorts.RequireFree(Settings.ClusterPort.Option!, node.Advertise, node.ClusterPort);
                 if (node.Membership is MembershipChoice.InDirectory(var directory))
-                    DataDirectories.RequireUsable(Settings.Membership.Option!, directory);
+                    // It holds no values, and nodes of several users can share it.
+                    DataDirectories.RequireUsable(Settings.Membership.Option!, directory, path => Directory.CreateDirectory(path));
                 break;
         }
     }

@@ -81,8 +81,8 @@ internal sealed class Enrolment(
             : Founding.HasData(options.NodeDirectory)
                 ? $"node {options.Name} has data, but no membership: give {Settings.Membership.Option} as before, or "
                     + $"change the database over with `graindb migrate-membership` on one node and {join} on the others"
-            : $"node {options.Name} belongs to no cluster: run `graindb init` for a new database, "
-                + $"or give {join}, or {Settings.Membership.Option}";
+            : $"node {options.Name} belongs to no cluster: to join one, also after the loss of this node's disk, "
+                + $"give {join}, or {Settings.Membership.Option}. Only for a new database, run `graindb init`";
     }
 
     private Task PauseAsync(string problem, CancellationToken stopping)

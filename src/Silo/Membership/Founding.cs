@@ -39,7 +39,7 @@ internal static class Founding
     }
 
     /// <summary>Prepares a new database. The first node that starts in the data directory creates it.</summary>
-    /// <exception cref="StartRefusedException">The directory is in use.</exception>
+    /// <exception cref="StartRefusedException">The directory is in use, or has files of another cluster.</exception>
     public static void Init(string data, TextWriter output, TimeProvider time)
     {
         var files = new NativeFileSystem();
@@ -50,14 +50,18 @@ internal static class Founding
             throw new StartRefusedException(
                 $"init {data}: {used} belongs to a database; init needs a directory without nodes"
             );
+
+        // This file exists before the operator's files, and takes its final name after them. While it exists, they are
+        // those of an init that did not finish, and belong to no database.
+        var unfinished = Path.Combine(data, Prepared + ".new");
+        if (!File.Exists(unfinished))
+            RefuseOverwriting(data);
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
+        var (founding, token) = Create(key, time);
+        DurableFile.Replace(files, unfinished, JsonSerializer.SerializeToUtf8Bytes(founding, FileJson.Default.FoundingFile));
         SecretFile.Write(Path.Combine(data, AdminKeyFile), secret);
-        var prepared = Path.Combine(data, Prepared);
-        SecretFile.Write(
-            prepared + ".new",
-            JsonSerializer.Serialize(Prepare(data, key, time), FileJson.Default.FoundingFile)
-        );
-        files.Rename(prepared + ".new", prepared);
+        WriteTokenAndAuthority(data, founding, token);
+        files.Rename(unfinished, Path.Combine(data, Prepared));
         files.SyncDirectory(data);
         output.WriteLine($"admin key:    {Path.Combine(data, AdminKeyFile)}");
         Describe(data, output);
@@ -84,7 +88,8 @@ internal static class Founding
                 $"migrate-membership: node {node} already uses the cluster's own membership ({cluster.Path})"
             );
         cluster.Create();
-        var prepared = Prepare(data, firstKey: null, time);
+        var (prepared, token) = Create(firstKey: null, time);
+        WriteTokenAndAuthority(data, prepared, token);
         cluster.Founding = prepared with { Record = prepared.Record with { Region = region, FirstRegion = region } };
         Describe(data, output);
         output.WriteLine(
@@ -154,28 +159,38 @@ internal static class Founding
 
     private static bool HasJoined(string node) => ClusterOf(node).HasJoined;
 
-    /// <summary>Writes the files for the operator.</summary>
-    private static FoundingFile Prepare(string data, ApiKey? firstKey, TimeProvider time)
+    private static void RefuseOverwriting(string data)
+    {
+        var present = Array.FindAll([AdminKeyFile, TokenFile, AuthorityFile], name => Path.Exists(Path.Combine(data, name)));
+        if (present.Length > 0)
+            throw new StartRefusedException(
+                $"init {data}: would overwrite {string.Join(", ", present)} of another cluster. "
+                    + $"If that cluster still runs, start this node with {Settings.Join.Option} and "
+                    + $"{Settings.TokenFile.Option}. For a new database, first move each named file away"
+            );
+    }
+
+    private static (FoundingFile Founding, JoinToken Token) Create(ApiKey? firstKey, TimeProvider time)
     {
         var authority = Authority.Create(time.GetUtcNow());
         var token = JoinToken.Create(Authority.FingerprintOf(authority.Certificate));
+        var record = new ClusterRecord(
+            ClusterRecord.CurrentFormat,
+            Founder: null,
+            authority,
+            [token.ToStored("first", time.GetUtcNow(), JoinTokenLimits.DefaultLifetime)],
+            MembershipTableContent.Empty("")
+        );
+        return (new FoundingFile(record, firstKey), token);
+    }
+
+    private static void WriteTokenAndAuthority(string data, FoundingFile founding, JoinToken token)
+    {
         SecretFile.Write(Path.Combine(data, TokenFile), token.Text);
-        DurableFile.Replace(
-            new NativeFileSystem(),
-            Path.Combine(data, AuthorityFile),
-            Encoding.ASCII.GetBytes(authority.Certificate + "\n")
-        );
-        var stored = token.ToStored("first", time.GetUtcNow(), JoinTokenLimits.DefaultLifetime);
-        return new FoundingFile(
-            new ClusterRecord(
-                ClusterRecord.CurrentFormat,
-                Founder: null,
-                authority,
-                [stored],
-                MembershipTableContent.Empty("")
-            ),
-            firstKey
-        );
+        var path = Path.Combine(data, AuthorityFile);
+        DurableFile.Replace(new NativeFileSystem(), path, Encoding.ASCII.GetBytes(founding.Record.Authority.Certificate + "\n"));
+        if (!OperatingSystem.IsWindows()) // it is no secret, and its copies are for the clients of other users
+            File.SetUnixFileMode(path, File.GetUnixFileMode(path) | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
     private static void Describe(string data, TextWriter output)

@@ -131,7 +131,7 @@ internal sealed class GroupMember : IAsyncDisposable
             && (options.Join.Count == 0 || options.TokenFile is null)
         )
             throw new StartRefusedException(Enrolment.WhyNot(options, null));
-        System.IO.Directory.CreateDirectory(options.NodeDirectory);
+        directory.Files.CreateDirectory(options.NodeDirectory);
         directory.Create();
         var self = new Sender(
             options.Name,

@@ -56,6 +56,21 @@ public sealed class AdminKeyFileTests : IDisposable
     }
 
     [Fact]
+    public async Task The_key_of_another_database_is_kept_under_another_name()
+    {
+        await File.WriteAllTextAsync(KeyPath + ".old1", "oldest", Token);
+        await File.WriteAllTextAsync(KeyPath, "earlier", Token);
+
+        var notice = await Of("node1").EnsureFirstAsync(KeyPath, Token);
+
+        Assert.EndsWith($"the earlier file is now {KeyPath}.old2", notice, StringComparison.Ordinal);
+        Assert.Equal("oldest", await File.ReadAllTextAsync(KeyPath + ".old1", Token));
+        Assert.Equal("earlier", await File.ReadAllTextAsync(KeyPath + ".old2", Token));
+        var secret = (await File.ReadAllTextAsync(KeyPath, Token)).Trim();
+        Assert.True(ApiKeySecret.Matches(Assert.Single(await _keys.RefreshAsync(Token)), secret));
+    }
+
+    [Fact]
     public async Task No_key_is_stored_before_the_name_of_its_file_is_durable()
     {
         var file = new AdminKeyFile(

@@ -22,6 +22,21 @@ public sealed class NativeFileSystemTests : IDisposable
     }
 
     [Fact]
+    public void Only_the_owner_can_use_new_files_and_directories()
+    {
+        if (OperatingSystem.IsWindows())
+            return;
+        var inner = Path.Combine(_directory, "backups");
+        DurableDirectory.Create(_files, inner);
+        _files.Create(Path.Combine(inner, "file")).Dispose();
+
+        const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        Assert.Equal(owner, File.GetUnixFileMode(Path.Combine(inner, "file")));
+        Assert.Equal(owner | UnixFileMode.UserExecute, File.GetUnixFileMode(inner));
+        Assert.Equal(owner | UnixFileMode.UserExecute, File.GetUnixFileMode(_directory));
+    }
+
+    [Fact]
     public void A_log_on_real_files_survives_reopening_truncation_and_checkpoints()
     {
         var path = Path.Combine(_directory, "node1", "ranges", "7");

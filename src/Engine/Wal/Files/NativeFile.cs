@@ -8,26 +8,35 @@ namespace GrainDb.Engine.Wal;
 /// </summary>
 internal sealed class NativeFile : IWalFile
 {
+    /// <summary>The mode of new files, however much the umask permits.</summary>
+    public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>It only owns the handle. <c>File.OpenHandle</c> cannot give a new file its mode.</summary>
+    private readonly FileStream _stream;
+
     private readonly SafeFileHandle _handle;
 
-    private NativeFile(string path, SafeFileHandle handle)
-    {
-        Path = path;
-        _handle = handle;
-    }
+    private NativeFile(string path, FileStream stream) =>
+        (Path, _stream, _handle) = (path, stream, stream.SafeFileHandle);
 
     public string Path { get; }
 
     public long Length => NativeErrors.Run("fstat", Path, _ => RandomAccess.GetLength(_handle));
 
-    // With FileShare.Delete, Windows can replace and delete files that are still open, as Unix can.
-    public static NativeFile Open(string path, FileMode mode, FileAccess access) =>
-        new(
-            path,
-            NativeErrors.Run("open", path, p =>
-                File.OpenHandle(p, mode, access, FileShare.ReadWrite | FileShare.Delete)
-            )
-        );
+    // With FileShare.Delete, Windows can rename and delete a file that is open. No rename can replace it there.
+    public static NativeFile Open(string path, FileMode mode, FileAccess access)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = mode,
+            Access = access,
+            Share = FileShare.ReadWrite | FileShare.Delete,
+            BufferSize = 0,
+        };
+        if (mode == FileMode.Create && !OperatingSystem.IsWindows())
+            options.UnixCreateMode = OwnerOnly;
+        return NativeErrors.Run("open", path, p => new NativeFile(p, new FileStream(p, options)));
+    }
 
     public int Read(long offset, Span<byte> destination)
     {
@@ -76,5 +85,5 @@ internal sealed class NativeFile : IWalFile
 
     public void Sync() => NativeCalls.Sync(_handle, Path);
 
-    public void Dispose() => _handle.Dispose();
+    public void Dispose() => _stream.Dispose();
 }

@@ -1,7 +1,7 @@
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// The operating system's files, with every result checked.
+/// The operating system's files, with every result checked. On Unix only their owner can use what it creates.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -26,7 +26,13 @@ public sealed class NativeFileSystem : IWalFileSystem
 
     /// <inheritdoc/>
     public void CreateDirectory(string path) =>
-        NativeErrors.Run("mkdir", path, static p => Directory.CreateDirectory(p));
+        NativeErrors.Run("mkdir", path, static p =>
+        {
+            if (OperatingSystem.IsWindows())
+                Directory.CreateDirectory(p);
+            else
+                Directory.CreateDirectory(p, NativeFile.OwnerOnly | UnixFileMode.UserExecute);
+        });
 
     /// <inheritdoc/>
     public void DeleteDirectory(string path) => NativeErrors.Run("rmdir", path, Directory.Delete);
