@@ -23,9 +23,11 @@ try
         case Invocation.VerifyWal(var directory):
             return WalTool.Verify(directory, Console.Out);
         case Invocation.Found(var where, var isMigration):
+            WarnOfVariables(where);
             Founding.Run(where, isMigration, Console.Out, TimeProvider.System);
             return ExitCode.Success;
         case Invocation.Serve serve:
+            WarnOfVariables(serve);
             var configuration = ConfigurationSources.Load(serve);
             var options = EarlierDataDirectory.Resolve(
                 ServerOptionsReader.Read(configuration, serve.Settings),
@@ -51,4 +53,11 @@ catch (Exception exception)
 {
     Console.Error.WriteLine($"graindb: failed: {exception}");
     return ExitCode.Failed;
+}
+
+static void WarnOfVariables(Invocation.Serve serve)
+{
+    var variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
+    foreach (var warning in MisplacedSettings.WarnOfVariables(variables, serve.Settings))
+        Console.Error.WriteLine($"graindb: WARNING: {warning}");
 }

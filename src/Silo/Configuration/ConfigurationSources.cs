@@ -8,7 +8,7 @@ namespace GrainDb.Silo.Configuration;
 /// </summary>
 public static class ConfigurationSources
 {
-    /// <exception cref="StartRefusedException">A file is missing or not JSON.</exception>
+    /// <exception cref="StartRefusedException">A file is missing, is not JSON, or has a misplaced setting.</exception>
     public static IConfigurationRoot Load(Invocation.Serve invocation)
     {
         ArgumentNullException.ThrowIfNull(invocation);
@@ -31,7 +31,7 @@ public static class ConfigurationSources
         try
         {
             // Load each file by itself first, so that an error can name it.
-            _ = new ConfigurationBuilder().AddJsonFile(path).Build();
+            MisplacedSettings.RefuseInFile(name, new ConfigurationBuilder().AddJsonFile(path).Build(), isShared: optional);
             builder.AddJsonFile(path);
         }
         catch (Exception exception)
