@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
 using GrainDb.Silo.Configuration;
@@ -28,6 +29,7 @@ internal sealed partial class HttpsCertificate
     private SslStreamCertificateContext _current;
 
     private string? _problem;
+    private string? _toldDates;
     private long _checked;
 
     /// <exception cref="StartRefusedException">The files do not hold a certificate and its private key.</exception>
@@ -57,6 +59,9 @@ internal sealed partial class HttpsCertificate
     public void Configure(ListenOptions listen)
     {
         var logger = listen.ApplicationServices.GetRequiredService<ILogger<HttpsCertificate>>();
+        lock (_lock)
+            TellWrongDates(logger); // no refusal: the node's replicas still serve the other nodes
+
         // As without TLS: a node that stops ends its connections with "Connection: close".
         listen.Protocols = HttpProtocols.Http1;
         listen.UseHttps(
@@ -74,7 +79,7 @@ internal sealed partial class HttpsCertificate
 
     /// <summary>
     /// Returns the certificate in the files. While they are unusable, as between the renewal of one and of the other,
-    /// it returns the last good one.
+    /// or the dates of their certificate do not hold now, it returns the last good one.
     /// </summary>
     public SslStreamCertificateContext GetCurrent(ILogger logger)
     {
@@ -87,7 +92,10 @@ internal sealed partial class HttpsCertificate
             {
                 if (Read() is var found && found != _loaded)
                 {
-                    (_current, _loaded) = (Parse(found), found);
+                    var next = Parse(found);
+                    if (WhyOutOfDate(next.TargetCertificate) is { } why)
+                        throw new CryptographicException($"the certificate {why}");
+                    (_current, _loaded) = (next, found);
                     var end = _current.TargetCertificate.NotAfter.ToUniversalTime();
                     Reloaded(logger, _certificatePath, end);
                 }
@@ -101,8 +109,26 @@ internal sealed partial class HttpsCertificate
                 _problem = exception.Message;
             }
 
+            TellWrongDates(logger);
             return _current;
         }
+    }
+
+    private void TellWrongDates(ILogger logger)
+    {
+        var why = WhyOutOfDate(_current.TargetCertificate);
+        if (why is not null && why != _toldDates)
+            OutOfDate(logger, _certificatePath, why);
+        _toldDates = why;
+    }
+
+    private string? WhyOutOfDate(X509Certificate2 certificate)
+    {
+        var now = _time.GetUtcNow().UtcDateTime;
+        var (start, end) = (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
+        return now < start ? $"is not valid before {start:u}"
+            : now > end ? $"expired on {end:u}"
+            : null;
     }
 
     private (string Certificate, string Key) Read() => (File.ReadAllText(_certificatePath), File.ReadAllText(_keyPath));
@@ -131,4 +157,7 @@ internal sealed partial class HttpsCertificate
         "HTTPS keeps its old certificate, because {Path} or its key cannot be used: {Reason}"
     )]
     private static partial void NotReloaded(ILogger logger, string path, string reason);
+
+    [LoggerMessage(2154, LogLevel.Error, "clients refuse HTTPS, because its certificate {Reason}; replace {Path}")]
+    private static partial void OutOfDate(ILogger logger, string path, string reason);
 }

@@ -1,6 +1,5 @@
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Exit;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -9,7 +8,8 @@ namespace GrainDb.Silo.Tests.Access;
 public sealed class HttpsCertificateTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new(TimeProvider.System.GetUtcNow());
+    private readonly LoggedEvents _log = new();
 
     public void Dispose() => _directory.Dispose();
 
@@ -20,17 +20,52 @@ public sealed class HttpsCertificateTests : IDisposable
         var certificate = new HttpsCertificate(Write("cert", old.Certificate), Write("key", old.Key), _time);
 
         File.Delete(Path.Combine(_directory.Path, "cert"));
-        Assert.Equal(old.Thumbprint, Served());
+        Assert.Equal(old.Thumbprint, Served(certificate));
         Write("cert", renewed.Certificate);
-        Assert.Equal(old.Thumbprint, Served());
+        Assert.Equal(old.Thumbprint, Served(certificate));
         Write("key", renewed.Key);
-        Assert.Equal(renewed.Thumbprint, Served());
+        Assert.Equal(renewed.Thumbprint, Served(certificate));
+    }
 
-        string Served()
-        {
-            _time.Advance(TimeSpan.FromSeconds(1));
-            return certificate.GetCurrent(NullLogger.Instance).TargetCertificate.Thumbprint;
-        }
+    [Theory]
+    [InlineData(-10)]
+    [InlineData(10)]
+    public void A_certificate_whose_dates_do_not_hold_replaces_no_valid_one(int inDays)
+    {
+        var valid = TestCertificate.Create();
+        var certificate = new HttpsCertificate(Write(valid), keyPath: null, _time);
+
+        Write(TestCertificate.Create(inDays));
+
+        Assert.Equal([valid.Thumbprint, valid.Thumbprint], [Served(certificate), Served(certificate)]);
+        Assert.Equal([2153], _log.Ids);
+    }
+
+    [Fact]
+    public void A_certificate_that_came_early_is_taken_when_it_begins()
+    {
+        var certificate = new HttpsCertificate(Write(TestCertificate.Create()), keyPath: null, _time);
+        var early = TestCertificate.Create(inDays: 10);
+        Write(early);
+        Assert.NotEqual(early.Thumbprint, Served(certificate));
+
+        _time.Advance(TimeSpan.FromDays(10));
+
+        Assert.Equal(early.Thumbprint, Served(certificate));
+    }
+
+    [Fact]
+    public void A_certificate_that_expires_in_use_is_logged_once()
+    {
+        var certificate = new HttpsCertificate(Write(TestCertificate.Create()), keyPath: null, _time);
+        Served(certificate);
+        Assert.Empty(_log.Ids);
+
+        _time.Advance(TimeSpan.FromDays(2));
+        Served(certificate);
+        Served(certificate);
+
+        Assert.Equal([2154], _log.Ids);
     }
 
     [Fact]
@@ -38,6 +73,14 @@ public sealed class HttpsCertificateTests : IDisposable
         Assert.Throws<StartRefusedException>(() =>
             new HttpsCertificate(Write("cert", TestCertificate.Create().Certificate), keyPath: null, _time)
         );
+
+    private string Served(HttpsCertificate certificate)
+    {
+        _time.Advance(TimeSpan.FromSeconds(1));
+        return certificate.GetCurrent(_log).TargetCertificate.Thumbprint;
+    }
+
+    private string Write(TestCertificate both) => Write("both", $"{both.Certificate}\n{both.Key}");
 
     private string Write(string name, string text)
     {
