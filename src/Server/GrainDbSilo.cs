@@ -48,6 +48,7 @@ public static class GrainDbSilo
         // Nodes find each other by this name, so no later setting may replace it.
         services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
         services.AddPart<NameCheck>();
+        services.AddPart<PermissionCheck>();
         services.AddSingleton(provider => new LocalDatabase(
             ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)
         ));

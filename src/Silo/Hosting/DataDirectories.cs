@@ -1,3 +1,4 @@
+using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
@@ -7,6 +8,9 @@ namespace GrainDb.Silo.Hosting;
 /// <summary>Checks and locks data directories before nodes start in them.</summary>
 public static class DataDirectories
 {
+    /// <summary>A mount of backups that hangs must not keep the node from starting.</summary>
+    private static readonly TimeSpan BackupsTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Creates the directory if it does not exist, and writes a test file in it.</summary>
     /// <exception cref="StartRefusedException">The process cannot write in the directory.</exception>
     public static void RequireUsable(string setting, string directory, Action<string> create)
@@ -26,6 +30,27 @@ public static class DataDirectories
                 exception
             );
         }
+    }
+
+    /// <exception cref="StartRefusedException">The process may not use some file in a node's directory.</exception>
+    public static void RequirePermissions(string node, string directory)
+    {
+        if (FilePermissions.OfProcess.CheckNode(directory) is { } problem)
+            throw new StartRefusedException($"node {node}: {problem}");
+    }
+
+    /// <summary>
+    /// Returns a warning if backups cannot be written; otherwise null. That is no reason to refuse the start, because a
+    /// restore only reads.
+    /// </summary>
+    public static async Task<string?> CheckBackupsAsync(string directory)
+    {
+        var checking = Task.Run(() => FilePermissions.OfProcess.CheckBackups(directory));
+        await ((Task)checking).WaitAsync(BackupsTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var problem = checking.IsCompleted
+            ? await checking
+            : $"it did not answer within {BackupsTimeout.TotalSeconds} s";
+        return problem is null ? null : $"{Settings.Backups.Option} {directory}: backups will fail: {problem}";
     }
 
     /// <summary>

@@ -106,10 +106,18 @@ public sealed class Server : IAsyncDisposable
             );
         if (CollectorSettings.Read(_configuration, _options.OtlpEndpoint).Problem is { } problem)
             await _errors.WriteLineAsync($"graindb: WARNING: {problem}");
+        if (_options.BackupDirectory is { } backups && await DataDirectories.CheckBackupsAsync(backups) is { } warning)
+            await _errors.WriteLineAsync($"graindb: WARNING: {warning}");
         using var stopping = shutdown.Token.Register(_stopping.Start);
         try
         {
             var plans = await PlanAsync(shutdown.Token);
+            if (_options is EmbeddedOptions) // only the plans name its nodes
+            {
+                foreach (var plan in plans)
+                    DataDirectories.RequirePermissions(plan.Node.Name, plan.Node.DataDirectory);
+            }
+
             _front = new HttpFronts(_options, _addresses, _configuration, _time, _start);
             return await ServeAsync(plans, _front, shutdown);
         }
@@ -337,6 +345,8 @@ public sealed class Server : IAsyncDisposable
     private void Prepare()
     {
         DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory, SecretFile.CreateDirectory);
+        if (_options is SingleNodeOptions single)
+            DataDirectories.RequirePermissions(single.Name, single.NodeDirectory);
         Founding.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
             DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!, SecretFile.CreateDirectory);

@@ -7,6 +7,10 @@ namespace GrainDb.Engine.Wal;
 internal static partial class NativeCalls
 {
     private const int Interrupted = 4;
+    private const int PermissionDenied = 13;
+    private const int ReadOnlyFileSystem = 30;
+    private const int LinuxCurrentDirectory = -100;
+    private const int LinuxEffectiveIds = 0x200;
     private const int UnixReadOnly = 0;
     private const int LinuxCloseOnExec = 0x80000;
     private const int MacCloseOnExec = 0x1000000;
@@ -97,6 +101,14 @@ internal static partial class NativeCalls
         return errno == WouldBlock ? null : throw NativeErrors.FromErrno("flock", path, errno);
     }
 
+    /// <summary>
+    /// Other errors are no denial: the path may be gone, or a filter of system calls may refuse this one.
+    /// </summary>
+    public static bool IsDenied(string path, UnixFileMode use) =>
+        OperatingSystem.IsLinux()
+        && FAccessAt(LinuxCurrentDirectory, path, (int)use >> 6, LinuxEffectiveIds) != 0 // R_OK is 4, W_OK 2, X_OK 1
+        && Marshal.GetLastPInvokeError() is PermissionDenied or ReadOnlyFileSystem;
+
     private static SafeFileHandle? TryOpenLockFile(string path)
     {
         const int windowsSharingViolation = 32;
@@ -185,6 +197,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int OpenDescriptor(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "faccessat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int FAccessAt(int directory, string path, int mode, int flags);
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int RenameUnix(string from, string to);

@@ -21,12 +21,20 @@ public sealed class NativeFileSystem : IWalFileSystem
 {
     private const string LockFileName = "LOCK";
 
+    /// <summary>
+    /// Whether the system denies this process a use of a path. It opens nothing, and knows only Linux.
+    /// </summary>
+    /// <param name="path">A file or directory.</param>
+    /// <param name="use">
+    /// Any of <c>UserRead</c>, <c>UserWrite</c> and <c>UserExecute</c>, whoever owns the path.
+    /// </param>
+    public static bool IsDenied(string path, UnixFileMode use) => NativeCalls.IsDenied(path, use);
+
     /// <inheritdoc/>
     public bool DirectoryExists(string path) => Directory.Exists(path);
 
     /// <inheritdoc/>
-    public void CreateDirectory(string path) =>
-        NativeErrors.Run("mkdir", path, static p =>
+    public void CreateDirectory(string path) => NativeErrors.Run("mkdir", path, static p =>
         {
             if (OperatingSystem.IsWindows())
                 Directory.CreateDirectory(p);
