@@ -59,6 +59,22 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task A_failed_handshake_is_told_with_its_cause()
+    {
+        _script.Always(() =>
+            throw new HttpRequestException(
+                HttpRequestError.SecureConnectionError,
+                "No TLS, see inner exception.",
+                new IOException("Wrong frame.")
+            )
+        );
+
+        var failure = await Assert.ThrowsAsync<GrainDbException>(PutAsync);
+
+        Assert.Contains("cannot be reached: No TLS: Wrong frame.", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_refusal_is_not_repeated()
     {
         _script.Then(() => Problem(HttpStatusCode.BadRequest, "invalid_request", "notApplied", isRetryable: false));

@@ -202,11 +202,20 @@ internal sealed class Transport : IDisposable
                 HttpRequestError: HttpRequestError.ConnectionError
                     or HttpRequestError.NameResolutionError
                     or HttpRequestError.SecureConnectionError
-            } => Failure.Unreachable($"{endpoint} cannot be reached: {exception.Message}"),
+            } => Failure.Unreachable($"{endpoint} cannot be reached: {WithCause(exception)}"),
             OperationCanceledException { InnerException: TimeoutException } => Failure.Unreachable(
                 $"{endpoint} does not accept connections."
             ),
             OperationCanceledException => Failure.Unanswered($"{endpoint} did not answer in time."),
-            _ => Failure.Unanswered($"The connection to {endpoint} broke before the answer: {exception.Message}"),
+            _ => Failure.Unanswered($"The connection to {endpoint} broke before the answer: {WithCause(exception)}"),
         };
+
+    /// <summary>The outer message of a failed handshake or a broken connection does not say why.</summary>
+    private static string WithCause(Exception exception)
+    {
+        var (outer, cause) = (exception.Message, exception.GetBaseException().Message);
+        return outer.Contains(cause, StringComparison.Ordinal)
+            ? outer
+            : $"{outer.Replace(", see inner exception", "", StringComparison.Ordinal).TrimEnd('.')}: {cause}";
+    }
 }

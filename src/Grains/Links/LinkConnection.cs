@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Threading.Channels;
+using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Grains.Links;
 
@@ -87,8 +88,7 @@ internal sealed class LinkConnection(Stream stream, TimeSpan delay, TimeProvider
         _outgoing.Writer.TryComplete();
         await ending.CancelAsync();
         await Task.WhenAll(both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return first.Exception?.GetBaseException().Message
-            ?? (first.IsCanceled ? "it was silent" : "the other node closed it");
+        return first.Exception?.WithCauses() ?? (first.IsCanceled ? "it was silent" : "the other node closed it");
     }
 
     private async Task ReadAsync(Receiver receive, Action heard, CancellationToken cancellationToken)

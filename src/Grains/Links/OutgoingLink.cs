@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text;
 using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 
@@ -145,7 +146,7 @@ internal sealed class OutgoingLink(
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            return exception is OperationCanceledException ? "no answer" : exception.Message;
+            return exception is OperationCanceledException ? "no answer" : exception.WithCauses();
         }
         finally
         {
@@ -184,7 +185,7 @@ internal sealed class OutgoingLink(
             catch (Exception exception) when (exception is not OutOfMemoryException)
             {
                 answer.TrySetException(
-                    new TimeoutException($"the answer of node {node} cannot be read: {exception.Message}")
+                    new TimeoutException($"the answer of node {node} cannot be read: {exception.WithCauses()}")
                 ); // as if none had come
             }
         }

@@ -77,7 +77,7 @@ internal sealed class DatabaseMembership(
                 notReady =
                     await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
                     : exception is GrainDbException ? exception.Message
-                    : $"the meta range does not answer: {exception.Message}";
+                    : $"the meta range does not answer: {exception.WithCauses()}";
             }
 
             notReady ??= live.IsConnecting ? "connecting to the other regions" : null;

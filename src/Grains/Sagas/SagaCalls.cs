@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
@@ -91,7 +92,7 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         catch (Exception exception)
         {
             SagasLog.ServiceThrew(logger, exception, state.Id, step.Step.Service, "settle");
-            return exception.Message;
+            return exception.WithCauses();
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed partial class LossReport(
         lock (_gate) // a second error waits here, or it would end the process during the report
         {
             if (!_hasReported)
-                Report($"{context} {exception?.Message}".Trim());
+                Report($"{context} {exception?.GetBaseException().Message}".Trim());
             _hasReported = true;
         }
 

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Errors;
+
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
@@ -120,7 +122,7 @@ internal sealed class DetachableTable(
         }
         catch (Exception exception) when (_isHurried)
         {
-            await GiveUpAsync($"the membership table failed: {exception.Message.ReplaceLineEndings(" ")}");
+            await GiveUpAsync($"the membership table failed: {exception.WithCauses()}");
         }
 
         return whenDetached();

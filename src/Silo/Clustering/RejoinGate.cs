@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -79,7 +80,7 @@ internal sealed partial class RejoinGate(
         catch (Exception exception) when (exception is not StartRefusedException)
         {
             if (!attempt.IsCancellationRequested)
-                Tell(awaited, exception.Message.ReplaceLineEndings(" "));
+                Tell(awaited, exception.WithCauses());
             else if (
                 !givenUp.IsCancellationRequested
                 && time.GetElapsedTime(began) > OverlappingAttempts.Patience - OverlappingAttempts.Pace

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Configuration;
@@ -31,13 +32,17 @@ public static class ConfigurationSources
         try
         {
             // Load each file by itself first, so that an error can name it.
-            MisplacedSettings.RefuseInFile(name, new ConfigurationBuilder().AddJsonFile(path).Build(), isShared: optional);
+            MisplacedSettings.RefuseInFile(
+                name,
+                new ConfigurationBuilder().AddJsonFile(path).Build(),
+                isShared: optional
+            );
             builder.AddJsonFile(path);
         }
         catch (Exception exception)
             when (exception is InvalidDataException or FormatException or IOException or UnauthorizedAccessException)
         {
-            var reason = (exception.InnerException ?? exception).Message.ReplaceLineEndings(" ");
+            var reason = (exception.InnerException ?? exception).WithCauses();
             throw new StartRefusedException($"{name}: cannot be read: {reason}", exception);
         }
     }

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Silo.Health;
@@ -72,7 +73,7 @@ public sealed class NodeReadiness
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
-            return exception.Message.ReplaceLineEndings(" ");
+            return exception.WithCauses();
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
@@ -408,7 +409,7 @@ public sealed class Server : IAsyncDisposable
             var reason =
                 exception is TimeoutException
                     ? $"this took more than {StopTime.TotalSeconds} s"
-                    : exception.Message.ReplaceLineEndings(" ");
+                    : exception.WithCauses();
             await _errors.WriteLineAsync($"graindb: stopped without draining: {reason}");
             return ExitCode.Failed;
         }

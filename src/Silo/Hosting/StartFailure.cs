@@ -1,5 +1,7 @@
 using System.Net.Sockets;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Exit;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Runtime.MembershipService;
@@ -19,13 +21,16 @@ public static class StartFailure
             {
                 case StartRefusedException:
                 case NodeStartException:
+                case MembershipTableDamagedException:
+                    // These end with what to do, and their causes may hold a password.
+                    return cause.Message.ReplaceLineEndings(" ");
                 case AddressInUseException:
                 case SocketException:
                 case IOException:
                 case TimeoutException:
                 case UnauthorizedAccessException:
                 case OrleansClusterConnectivityCheckFailedException: // the nodes that it names do not answer this one
-                    return cause.Message.ReplaceLineEndings(" ");
+                    return cause.WithCauses();
             }
         }
 

@@ -235,6 +235,11 @@ internal sealed class Enrolment(
                 $"{Settings.TokenFile.Option} {options.TokenFile}: "
                     + $"the token is of another cluster than {string.Join(", ", addresses)}; it was not sent"
             );
+        if (answers.Length > 0 && answers.All(answer => answer.Answer is null))
+            problems.Add(
+                $"{Settings.Join.Option} needs the cluster port of a running node ({Settings.ClusterPort.Option}, "
+                    + $"{Settings.ClusterPort.Default} by default), not its port for HTTP"
+            );
         return (
             null,
             problems.Count == 0 ? $"{Settings.Join.Option} names no other node" : string.Join("; ", problems)

@@ -4,6 +4,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
@@ -318,7 +319,7 @@ internal sealed class GroupMember : IAsyncDisposable
             }
             catch (Exception exception) when (exception is not OutOfMemoryException)
             {
-                MembershipLog.FilesFailed(_logger, exception.Message); // the node lives on these ticks
+                MembershipLog.FilesFailed(_logger, exception.WithCauses()); // the node lives on these ticks
             }
         }
     }
@@ -364,7 +365,7 @@ internal sealed class GroupMember : IAsyncDisposable
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            MembershipLog.NotRenewed(_logger, _certificate.End, exception.Message);
+            MembershipLog.NotRenewed(_logger, _certificate.End, exception.WithCauses());
         }
     }
 }

@@ -38,5 +38,6 @@ public sealed class ConfigurationSourcesTests
             .Message;
         Assert.StartsWith($"--config {directory["c.json"]}: cannot be read: ", message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
+        Assert.Contains("LineNumber: 1", message, StringComparison.Ordinal);
     }
 }

@@ -136,12 +136,12 @@ internal sealed class HttpSagaService(
                 ? new SagaCallResult(
                     SagaCallStatus.Transient,
                     default,
-                    $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {exception.Message}"
+                    $"{SagaHttpOptions.TargetOf(options.Url)} cannot be reached: {exception.WithCauses()}"
                 )
                 : new SagaCallResult(
                     SagaCallStatus.Unknown,
                     default,
-                    $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.Message}"
+                    $"the connection to {SagaHttpOptions.TargetOf(options.Url)} failed: {exception.WithCauses()}"
                 );
         }
         catch (Exception exception) when (exception is IOException or SocketException)
@@ -150,7 +150,7 @@ internal sealed class HttpSagaService(
                 SagaCallStatus.Unknown,
                 default,
                 $"the connection to {SagaHttpOptions.TargetOf(options.Url)} broke during the answer: "
-                    + $"{exception.Message}"
+                    + exception.WithCauses()
             );
         }
     }

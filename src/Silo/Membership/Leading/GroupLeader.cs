@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using GrainDb.Engine.Membership;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
@@ -175,7 +176,7 @@ internal sealed class GroupLeader(
             return new CertificateAnswer(
                 new Verdict(
                     VerdictKind.Refused,
-                    $"no certificate can be made for this key and these host names: {exception.Message}"
+                    $"no certificate can be made for this key and these host names: {exception.WithCauses()}"
                 )
             );
         }
@@ -291,7 +292,7 @@ internal sealed class GroupLeader(
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            MembershipLog.LeaderFailed(logger, exception.Message);
+            MembershipLog.LeaderFailed(logger, exception.WithCauses());
         }
     }
 

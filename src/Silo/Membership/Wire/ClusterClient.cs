@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Trust;
 
@@ -87,7 +88,7 @@ internal sealed class ClusterClient : IDisposable
         catch (Exception exception) when (exception is SocketException or TimeoutException or AuthenticationException)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw new IOException($"node {to.Node} at {to.Address}: {exception.Message}", exception);
+            throw new IOException($"node {to.Node} at {to.Address}: {exception.WithCauses()}", exception);
         }
         finally
         {
@@ -132,7 +133,7 @@ internal sealed class ClusterClient : IDisposable
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return asking.IsCompletedSuccessfully
             ? await asking
-            : (null, asking.Exception?.GetBaseException().Message ?? "no answer in time");
+            : (null, asking.Exception?.WithCauses() ?? "no answer in time");
     }
 
     public void Dispose() => _http.Dispose();
