@@ -8,7 +8,7 @@ tests:
       - { series: 'up{job="graindb",instance="a"}', values: 0x20 }
       - { series: 'up{job="graindb",instance="b"}', values: 1 0 1x18 }
     promql_expr_test:
-      - expr: &fired count by (alertname, instance, peer) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+      - expr: &fired count by (alertname, instance, peer, region) (max_over_time(ALERTS{alertstate="firing"}[20m]))
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbNodeDown",instance="a"}', value: 1 }]
 
@@ -143,3 +143,72 @@ tests:
       - expr: *fired
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbSagaStuck"}', value: 1 }]
+
+  - name: RegionUnreachable fires; a short cut does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_region_reachable{job="graindb",instance="a",region="us"}', values: 0x20 }
+      - { series: 'graindb_region_reachable{job="graindb",instance="b",region="us"}', values: 1x20 }
+      - { series: 'graindb_region_reachable{job="graindb",instance="a",region="ap"}', values: 1 0 1x18 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbRegionUnreachable",region="us"}', value: 1 }]
+
+  - name: ReaderLagging fires; a reader that is filled for some minutes does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_reader_lag_seconds{job="graindb",instance="a",home="eu"}', values: 0+60x20 }
+      - { series: 'graindb_reader_lag_seconds{job="graindb",instance="b",home="eu"}', values: +Inf +Inf +Inf 0.5x17 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbReaderLagging",instance="a"}', value: 1 }]
+
+  # The time of a test begins at 0, so an expiry of 864000 is in ten days.
+  - name: CertificateExpiring fires; a month before it does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_certificate_expiry_seconds{job="graindb",instance="a",use="https"}', values: 864000x20 }
+      - { series: 'graindb_certificate_expiry_seconds{job="graindb",instance="b",use="https"}', values: 2592000x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbCertificateExpiring",instance="a"}', value: 1 }]
+
+  - name: CertificateNotRenewed fires with 320 days left; with 335 it does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_certificate_expiry_seconds{job="graindb",instance="a",use="node"}', values: 27648000x20 }
+      - { series: 'graindb_certificate_expiry_seconds{job="graindb",instance="b",use="node"}', values: 28944000x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbCertificateNotRenewed",instance="a"}', value: 1 }]
+
+  - name: BackupOld fires after 28 hours; after 24 it does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_backup_last_success_seconds{job="graindb",instance="a"}', values: -100800x20 }
+      - { series: 'graindb_backup_last_success_seconds{job="other",instance="b"}', values: -86400x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbBackupOld"}', value: 1 }]
+
+  - name: BackupFailed fires; once for all nodes
+    interval: 1m
+    input_series:
+      - { series: 'graindb_backup_failures{job="graindb",instance="a"}', values: 0x5 1x14 }
+      - { series: 'graindb_backup_failures{job="graindb",instance="b"}', values: 0x5 1x14 }
+      - { series: 'graindb_backup_failures{job="other",instance="c"}', values: 0x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbBackupFailed"}', value: 1 }]

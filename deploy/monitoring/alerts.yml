@@ -105,3 +105,53 @@ groups:
         annotations:
           summary: "{{ $value }} sagas need a person"
           description: See docs/operations/troubleshooting.md#sagas
+
+      - alert: GrainDbRegionUnreachable
+        expr: min by (job, region) (graindb_region_reachable) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Some node reaches no node of region {{ $labels.region }}"
+          description: See docs/operations/failover.md
+
+      - alert: GrainDbReaderLagging
+        expr: max by (job, instance, home) (graindb_reader_lag_seconds) > 60
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Readers on {{ $labels.instance }} are more than a minute behind region {{ $labels.home }}"
+          description: See docs/operations/failover.md
+
+      - alert: GrainDbCertificateExpiring
+        expr: min by (job, instance, use) (graindb_certificate_expiry_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} has expired, or will within 14 days"
+          description: See docs/operations/security.md#https
+
+      # A node renews its own certificate when 335 days are left.
+      - alert: GrainDbCertificateNotRenewed
+        expr: min by (job, instance) (graindb_certificate_expiry_seconds{use="node"}) - time() < 330 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has failed for days to renew its certificate"
+          description: See docs/operations/cluster.md#certificates
+
+      # For one backup a day. Change the 26 hours to fit your schedule.
+      - alert: GrainDbBackupOld
+        expr: time() - max by (job) (graindb_backup_last_success_seconds) > 26 * 3600
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "No backup has succeeded in the last 26 hours"
+          description: See docs/operations/backup.md
+
+      - alert: GrainDbBackupFailed
+        expr: max by (job) (graindb_backup_failures) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} backups have failed since the last success"
+          description: See docs/operations/backup.md#when-a-job-fails

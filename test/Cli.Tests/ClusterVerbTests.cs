@@ -16,6 +16,7 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
 
         Assert.Matches(@"^\w+: \d of 3 nodes up; \d+ ranges? healthy", run.Text + run.Errors);
         Assert.Matches($@"\n{_node} +yes +active +\w+ +1 +[1-9]", run.Text);
+        Assert.Matches(@"ADDRESS +VERSION\n", run.Text);
     }
 
     [Fact]

@@ -80,7 +80,7 @@ internal sealed class StatusVerb()
     private static void PrintNodes(Output output, List<JsonElement> nodes)
     {
         output.Line();
-        using var table = output.Table("NODE", "UP", "STATE", "REGION", "WEIGHT", "RANGES", "LEADS", "ADDRESS");
+        using var table = output.Table("NODE", "UP", "STATE", "REGION", "WEIGHT", "RANGES", "LEADS", "ADDRESS", "VERSION");
         foreach (var node in nodes)
             table.Add(
                 node.Text("name"),
@@ -90,7 +90,8 @@ internal sealed class StatusVerb()
                 node.Text("weight"),
                 node.Text("ranges"),
                 node.Text("leads"),
-                node.Text("http")
+                node.Text("http"),
+                node.Text("version")
             );
     }
 

@@ -22,9 +22,6 @@ internal sealed class BackupJobs(
     ILogger<BackupJobs> logger
 )
 {
-    /// <summary>Jobs that have ended and are still shown.</summary>
-    private const int MaxEnded = 20;
-
     /// <summary>Writes without an answer after which a change is given up.</summary>
     private const int MaxUnanswered = 5;
 
@@ -111,9 +108,8 @@ internal sealed class BackupJobs(
             if (snapshot.FindJob(job.Id) is not null)
                 return null;
             RequireRoom(snapshot, job.Kind);
-            return snapshot
-                .BackupJobs.OrderByDescending(old => old.Job.StartedAt)
-                .Skip(MaxEnded)
+            return BackupHistory
+                .Outdated(snapshot.BackupJobs)
                 .Select(old => MetaChange.Delete(MetaRows.BackupJobKey(old.Job.Id)))
                 .Append(Put(new(job, silo.SiloAddress.ToParsableString(), time.GetUtcNow())));
         }

@@ -14,5 +14,6 @@ internal static class BackupParts
         services.AddSingleton<RestoreSteps>();
         services.AddSingleton<IBackups, NodeBackups>();
         services.AddPart<JobRunner>();
+        services.AddPart<BackupInstruments>();
     }
 }

@@ -1,3 +1,4 @@
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 
 namespace GrainDb.Grains.Hosting;
@@ -85,4 +86,7 @@ public sealed class NodeOptions
 
     /// <summary>The largest value in bytes.</summary>
     public int MaxValueBytes { get; set; } = Interfaces.Keys.KeyLimits.DefaultMaxValueBytes;
+
+    /// <summary>The version of the program that runs the node.</summary>
+    internal string Version { get; init; } = ProgramVersion.Of(typeof(NodeOptions).Assembly);
 }

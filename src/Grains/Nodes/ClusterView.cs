@@ -131,7 +131,10 @@ internal sealed class ClusterView(
                         address?.ToParsableString(),
                         snapshot.Ranges.Count(range => (range.On(row.Name) ?? range.ReaderOn(row.Name)) is not null),
                         reports[row.Name]?.Replicas.Count(replica => replica.Role == ReplicaRole.Leader) ?? 0
-                    );
+                    )
+                    {
+                        Version = reports[row.Name]?.Version,
+                    };
                 }),
         ];
     }

@@ -136,7 +136,7 @@ internal sealed class NodeGrain(
         return Task.CompletedTask;
     }
 
-    public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report());
+    public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report() with { Version = node.Version });
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 

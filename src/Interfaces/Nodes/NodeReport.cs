@@ -86,7 +86,12 @@ public sealed record ReplicaReport
 /// <param name="Incarnation">GUID of the node's data directory.</param>
 /// <param name="Replicas">Every replica in its manifest.</param>
 [GenerateSerializer, Immutable, Alias("graindb.node-report")]
-public sealed record NodeReport([property: Id(0)] string Incarnation, [property: Id(1)] ReplicaReport[] Replicas);
+public sealed record NodeReport([property: Id(0)] string Incarnation, [property: Id(1)] ReplicaReport[] Replicas)
+{
+    /// <summary>The version of the node's program; null from <c>5468e57a</c> and earlier.</summary>
+    [Id(10)]
+    public string? Version { get; init; }
+}
 
 /// <summary>How large a replica is.</summary>
 /// <param name="Replica">The replica's id.</param>

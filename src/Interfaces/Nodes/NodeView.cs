@@ -24,4 +24,8 @@ public sealed record NodeView(
     string? Silo,
     int Ranges,
     int Leads
-);
+)
+{
+    /// <summary>The version of its program; null when it does not answer, or is too old to tell it.</summary>
+    public string? Version { get; init; }
+}

@@ -1,6 +1,7 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Links;
+using GrainDb.Grains.Node;
 using GrainDb.Silo.Configuration;
 
 namespace GrainDb.Silo.Clustering;
@@ -176,5 +177,6 @@ public sealed record NodePlan(
             BackupBytesPerSecond = options.BackupBytesPerSecond,
             MaxRangeBytes = options.MaxRangeBytes,
             SplitAboveCores = options.SplitAboveCores,
+            Version = ProgramVersion.Of(typeof(NodePlan).Assembly),
         };
 }

@@ -1,6 +1,8 @@
+using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api;
 using GrainDb.Api.Errors;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Health;
 using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
@@ -52,6 +54,13 @@ internal sealed class HttpFront : IAsyncDisposable
 
     /// <summary>The log of the process, which outlives those of the hosts.</summary>
     public ILoggerFactory Logs => _application.Services.GetRequiredService<ILoggerFactory>();
+
+    /// <summary>The certificate that a new connection would get; null without HTTPS.</summary>
+    public X509Certificate2? Certificate =>
+        _application
+            .Services.GetService<HttpsCertificate>()
+            ?.GetCurrent(Logs.CreateLogger<HttpsCertificate>())
+            .TargetCertificate;
 
     /// <summary>Passes requests to these routes from now on. The first call opens the port.</summary>
     public async Task ServeAsync(HostRoutes routes)

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using OpenTelemetry.Metrics;
@@ -33,6 +34,9 @@ internal sealed class HttpFronts(
 
     /// <summary>The log of the process, which outlives those of the hosts.</summary>
     public ILoggerFactory Logs => _all[0].Logs;
+
+    /// <summary>The certificate of HTTPS, which all servers share; null without HTTPS.</summary>
+    public X509Certificate2? Certificate => _all[0].Certificate;
 
     /// <summary>
     /// Builds the hosts of the nodes. The first node of each region gets the routes of that region's server, and the

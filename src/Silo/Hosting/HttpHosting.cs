@@ -34,6 +34,8 @@ public static class HttpHosting
         var certificate = options.TlsCertificate is { } path
             ? new HttpsCertificate(path, options.TlsKey, TimeProvider.System)
             : null;
+        if (certificate is not null)
+            builder.Services.AddSingleton(certificate);
         builder
             .WebHost.UseKestrelCore()
             .UseSockets(connections.Configure)

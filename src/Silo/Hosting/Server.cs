@@ -120,6 +120,13 @@ public sealed class Server : IAsyncDisposable
             }
 
             _front = new HttpFronts(_options, _addresses, _configuration, _time, _start);
+            using var certificates = new CertificateInstruments(() =>
+                [
+                    ("https", _front.Certificate),
+                    ("node", _member?.Certificate.Certificate),
+                    ("authority", _member?.Trust.AuthorityCertificate),
+                ]
+            );
             return await ServeAsync(plans, _front, shutdown);
         }
         catch (OperationCanceledException) when (shutdown.Token.IsCancellationRequested && !_readyLines.HasAny)
@@ -350,7 +357,11 @@ public sealed class Server : IAsyncDisposable
             DataDirectories.RequirePermissions(single.Name, single.NodeDirectory);
         Founding.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
-            DataDirectories.RequireUsable(Settings.NewAdminKey.Option!, Path.GetDirectoryName(keyFile)!, SecretFile.CreateDirectory);
+            DataDirectories.RequireUsable(
+                Settings.NewAdminKey.Option!,
+                Path.GetDirectoryName(keyFile)!,
+                SecretFile.CreateDirectory
+            );
         if (_options is EmbeddedOptions { Regions.Count: > 0 } several)
             _addresses = EmbeddedRegions.Addresses(several);
         foreach (var http in _addresses)
@@ -380,7 +391,9 @@ public sealed class Server : IAsyncDisposable
                     FreePorts.RequireFree(Settings.ClusterPort.Option!, node.Advertise, node.ClusterPort);
                 if (node.Membership is MembershipChoice.InDirectory(var directory))
                     // It holds no values, and nodes of several users can share it.
-                    DataDirectories.RequireUsable(Settings.Membership.Option!, directory, path => Directory.CreateDirectory(path));
+                    DataDirectories.RequireUsable(Settings.Membership.Option!, directory, path =>
+                        Directory.CreateDirectory(path)
+                    );
                 break;
         }
     }

@@ -11,7 +11,7 @@ namespace GrainDb.Silo.Trust;
 /// <param name="authority">The authority's certificate, as PEM.</param>
 internal sealed class ClusterTrust(string authority)
 {
-    private readonly X509Certificate2 _authority = X509Certificate2.CreateFromPem(authority);
+    public X509Certificate2 AuthorityCertificate { get; } = X509Certificate2.CreateFromPem(authority);
 
     public static bool Accepts(SslPolicyErrors errors) =>
         (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
@@ -35,7 +35,7 @@ internal sealed class ClusterTrust(string authority)
         new()
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
-            CustomTrustStore = { _authority },
+            CustomTrustStore = { AuthorityCertificate },
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };

@@ -19,6 +19,12 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     internal static IReadOnlyList<string> OfReaders { get; } =
     ["graindb_reader_lag_seconds", "graindb_reader_lag_records"];
 
+    /// <summary>These need a certificate, or backups. <c>OperatorTests</c> looks them up.</summary>
+    internal static IReadOnlyList<string> OfSettings { get; } =
+    ["graindb_certificate_expiry_seconds", "graindb_backup_last_success_seconds"];
+
+    private static IEnumerable<string> Elsewhere => OfReaders.Concat(OfSettings);
+
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
     {
@@ -41,7 +47,7 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             .ToList();
         Assert.NotEmpty(named);
         var missing = named
-            .Where(metric => !IsExported(metric.Name, exported) && !OfReaders.Contains(metric.Name))
+            .Where(metric => !IsExported(metric.Name, exported) && !Elsewhere.Contains(metric.Name))
             .ToList();
         Assert.Empty(missing);
     }
@@ -59,7 +65,7 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             .Select(match => match.Value)
             .ToList();
         Assert.NotEmpty(named);
-        Assert.Empty(named.Except(exported, StringComparer.Ordinal));
+        Assert.Empty(named.Except(exported.Concat(Elsewhere), StringComparer.Ordinal));
     }
 
     /// <summary>

@@ -1,0 +1,32 @@
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Backups;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Which ended jobs the catalog keeps, and what they tell about the cluster's backups.</summary>
+internal static class BackupHistory
+{
+    /// <summary>Jobs that have ended and are still shown.</summary>
+    private const int MaxEnded = 20;
+
+    public static BackupJobRow? LastSuccess(IReadOnlyList<BackupJobRow> jobs) =>
+        Backups(jobs, BackupJobState.Done).MaxBy(row => row.Job.StartedAt);
+
+    public static int FailuresSinceSuccess(IReadOnlyList<BackupJobRow> jobs)
+    {
+        var since = LastSuccess(jobs)?.Job.StartedAt ?? DateTimeOffset.MinValue;
+        return Backups(jobs, BackupJobState.Failed).Count(row => row.Job.StartedAt > since);
+    }
+
+    /// <summary>
+    /// The rows to delete when a job begins. The last success stays, however many jobs fail after it.
+    /// </summary>
+    public static IEnumerable<BackupJobRow> Outdated(IReadOnlyList<BackupJobRow> jobs)
+    {
+        var kept = LastSuccess(jobs)?.Job.Id;
+        return jobs.OrderByDescending(row => row.Job.StartedAt).Skip(MaxEnded).Where(row => row.Job.Id != kept);
+    }
+
+    private static IEnumerable<BackupJobRow> Backups(IReadOnlyList<BackupJobRow> jobs, BackupJobState state) =>
+        jobs.Where(row => row.Job.Kind == BackupJobKind.Backup && row.Job.State == state);
+}
