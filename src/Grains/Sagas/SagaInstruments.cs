@@ -11,6 +11,29 @@ namespace GrainDb.Grains.Sagas;
 /// </summary>
 internal static class SagaInstruments
 {
+    private const double Hour = 3600;
+
+    /// <summary>Boundaries of buckets, in seconds.</summary>
+    private static readonly double[] UpToAnHour =
+    [
+        0.005,
+        0.01,
+        0.025,
+        0.05,
+        0.1,
+        0.25,
+        0.5,
+        1,
+        2.5,
+        5,
+        10,
+        30,
+        60,
+        300,
+        900,
+        Hour,
+    ];
+
     public const string SourceName = "GrainDb";
 
     public static readonly ActivitySource Source = new(SourceName);
@@ -36,13 +59,15 @@ internal static class SagaInstruments
     public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.saga.duration",
         "s",
-        "Time from a saga's start to its end, by definition and status."
+        "Time from a saga's start to its end, by definition and status.",
+        advice: new() { HistogramBucketBoundaries = [.. UpToAnHour, 6 * Hour, 24 * Hour, 7 * 24 * Hour] }
     );
 
     public static readonly Histogram<double> StepDuration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.saga.step.duration",
         "s",
-        "Duration of one attempt of a step or its compensation, by service, action and result."
+        "Duration of one attempt of a step or its compensation, by service, action and result.",
+        advice: new() { HistogramBucketBoundaries = [0.001, 0.0025, .. UpToAnHour] }
     );
 
     public static readonly Counter<long> Lost = ProcessMeter.Meter.CreateCounter<long>(

@@ -11,7 +11,28 @@ internal static class TransactionInstruments
     public static readonly Histogram<double> Duration = ProcessMeter.Meter.CreateHistogram<double>(
         "graindb.txn.duration",
         "s",
-        "Time from the request to commit to its answer."
+        "Time from the request to commit to its answer.",
+        advice: new()
+        {
+            HistogramBucketBoundaries =
+            [
+                0.0005,
+                0.001,
+                0.0025,
+                0.005,
+                0.01,
+                0.025,
+                0.05,
+                0.1,
+                0.25,
+                0.5,
+                1,
+                2.5,
+                5,
+                10,
+                30,
+            ],
+        }
     );
 
     public static readonly Counter<long> Conflicts = ProcessMeter.Meter.CreateCounter<long>(

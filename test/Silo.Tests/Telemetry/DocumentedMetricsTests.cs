@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -66,6 +67,34 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
             .ToList();
         Assert.NotEmpty(named);
         Assert.Empty(named.Except(exported.Concat(Elsewhere), StringComparer.Ordinal));
+    }
+
+    /// <summary>
+    /// The default boundaries are 0, 5, 10 and so on, so all durations up to 5 s would share a bucket.
+    /// </summary>
+    [Fact]
+    public void Every_histogram_names_its_buckets()
+    {
+        RecordEach();
+        var instruments = new ConcurrentQueue<Instrument>();
+        using var listener = new MeterListener
+        {
+            InstrumentPublished = (instrument, _) => instruments.Enqueue(instrument),
+        };
+        listener.Start();
+
+        var histograms = instruments
+            .Where(each => each.Meter.Name == "GrainDb" && each.GetType().Name == typeof(Histogram<>).Name)
+            .ToList();
+        Assert.Contains(histograms, each => each.Name == "graindb.txn.duration");
+        Assert.All(histograms, each =>
+            Assert.True(
+                each
+                    is Histogram<double> { Advice.HistogramBucketBoundaries: not null }
+                        or Histogram<long> { Advice.HistogramBucketBoundaries: not null },
+                each.Name
+            )
+        );
     }
 
     /// <summary>
