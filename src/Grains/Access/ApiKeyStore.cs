@@ -43,6 +43,23 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
         }
     }
 
+    public async Task<bool> TryAddFirstAsync(ApiKey key, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (snapshot.HadFirstKey)
+                return snapshot.ApiKeys.ContainsKey(key.Id);
+            MetaChange[] rows =
+            [
+                MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key),
+                MetaChange.Put(MetaRows.FirstKeyKey, new FirstKeyRow(key.Id)),
+            ];
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken))
+                return true;
+        }
+    }
+
     public async Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken)
     {
         while (true)

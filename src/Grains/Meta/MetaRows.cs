@@ -37,6 +37,13 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
     public bool IsFresh => NextRangeId == FirstRangeId;
 }
 
+/// <summary>
+/// Says that the key of <c>graindb init</c> was stored, and outlasts its revocation. It is no member of the
+/// <see cref="CatalogRow"/>, which nodes of earlier versions write without the members that they do not know.
+/// </summary>
+/// <param name="Id">The key's id.</param>
+internal sealed record FirstKeyRow(string Id);
+
 /// <summary>A keyspace.</summary>
 /// <param name="Keyspace">Its configuration.</param>
 /// <param name="State">Where it is in its life.</param>
@@ -162,6 +169,7 @@ internal static class MetaRows
     public const string FailoverPrefix = "failover/";
     public const string SuccessionPrefix = "succeeded/";
     public const string BalancerKey = "balancer";
+    public const string FirstKeyKey = "firstkey";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
 
@@ -208,6 +216,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(KeyspaceRow))]
 [JsonSerializable(typeof(NodeRow))]
 [JsonSerializable(typeof(ApiKey))]
+[JsonSerializable(typeof(FirstKeyRow))]
 [JsonSerializable(typeof(RangeDescriptor))]
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]

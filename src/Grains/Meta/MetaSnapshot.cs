@@ -29,6 +29,7 @@ internal sealed class MetaSnapshot
         KeyspaceRows = keyspaces;
         Nodes = nodes;
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
+        HadFirstKey = rows.HadFirstKey;
         BackupJobs = rows.BackupJobs;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
         LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
@@ -105,6 +106,8 @@ internal sealed class MetaSnapshot
         public List<SuccessionRow> Successions { get; } = [];
 
         public BalancerRow? Balancer { get; set; }
+
+        public bool HadFirstKey { get; set; }
     }
 
     /// <summary>Version of the catalog row: grows with every change of anything in the meta range.</summary>
@@ -119,6 +122,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }
+
+    /// <summary>Whether there is a <see cref="FirstKeyRow"/>.</summary>
+    public bool HadFirstKey { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -307,6 +313,9 @@ internal sealed class MetaSnapshot
                     break;
                 case "" when key == MetaRows.BalancerKey:
                     known.Balancer = MetaRows.Decode<BalancerRow>(row.Value);
+                    break;
+                case "" when key == MetaRows.FirstKeyKey:
+                    known.HadFirstKey = true;
                     break;
                 case MetaRows.KeyspacePrefix:
                     known.Keyspaces.Add(MetaRows.Decode<KeyspaceRow>(row.Value));

@@ -26,6 +26,13 @@ internal interface IApiKeyStore
     /// <returns>Whether the key is stored.</returns>
     Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Stores the key of <c>graindb init</c>, once in the life of the database. So a repetition does not undo a
+    /// revocation.
+    /// </summary>
+    /// <returns>False if the key was revoked.</returns>
+    Task<bool> TryAddFirstAsync(ApiKey key, CancellationToken cancellationToken);
+
     /// <returns>The removed key; null if there was none.</returns>
     Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken);
 }

@@ -33,7 +33,8 @@ internal sealed class AdminKeyFile(
     {
         var aside = AsideOf(path);
         if (await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken))
-            return $"the first admin key is in {path}" + (Path.Exists(aside) ? $"; the earlier file is now {aside}" : "");
+            return $"the first admin key is in {path}"
+                + (Path.Exists(aside) ? $"; the earlier file is now {aside}" : "");
         var current = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
         return $"the oldest admin key is '{current.Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
     }
@@ -45,13 +46,11 @@ internal sealed class AdminKeyFile(
             ? $"a new admin key is in {path}"
             : $"no new admin key was created, because {path} exists";
 
-    /// <summary>Stores a key whose secret the operator has already.</summary>
+    /// <summary>Stores the key of <c>graindb init</c>, unless it was stored before and has been revoked.</summary>
     public async Task StoreAsync(ApiKey key, CancellationToken cancellationToken)
     {
-        await RetryAsync(
-            () => keys.TryAddAsync(key, stored => stored.Any(other => other.Id == key.Id), cancellationToken),
-            cancellationToken
-        );
+        if (!await RetryAsync(() => keys.TryAddFirstAsync(key, cancellationToken), cancellationToken))
+            return;
         await audit.EndAsync(
             await audit.BeginAsync("createApiKey", key.Name, by: null, address: null),
             StatusCodes.Status201Created,

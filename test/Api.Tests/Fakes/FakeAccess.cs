@@ -38,6 +38,9 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
         CancellationToken cancellationToken
     ) => Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));
 
+    public Task<bool> TryAddFirstAsync(ApiKey key, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
     public Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken) =>
         Task.FromResult(_stored.TryRemove(id, out var key) ? key : null);
 
