@@ -88,6 +88,7 @@ public static class GrainDbNode
         services.AddSingleton<MetaRequests>();
         services.AddSingleton<MetaFormation>();
         services.AddSingleton<CutOffRegion>();
+        services.AddSingleton<SharedSettings>();
         services.AddSingleton<LeaderSearch>();
         services.AddSingleton<LeaderRoutes>();
         services.AddSingleton<LeaderCampaign>();

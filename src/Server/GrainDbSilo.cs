@@ -42,6 +42,7 @@ public static class GrainDbSilo
 
         var (node, storage) = (options.ToNodeOptions(), new StorageOptions());
         options.ConfigureNode?.Invoke(node, storage);
+        node.SharedHostSettings[nameof(options.Bootstrap)] = string.Join(',', node.BootstrapNodes);
         var threads = PoolMinimum.Value; // before the first use of DiskThreads replaces it
         DiskThreads.OfProcess.KeepAtLeast(threads);
         silo.AddGrainDbNode(node, storage);

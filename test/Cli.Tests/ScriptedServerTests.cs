@@ -180,6 +180,19 @@ public sealed class ScriptedServerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Status_shows_versions_and_warnings_which_leave_the_verdict_alone()
+    {
+        Answer("/v1/nodes", """{"nodes":[{"live":true,"version":"0.1.0+5468e57a"}],"warnings":["Auth differs"]}""");
+        Answer("/v1/ranges", """{"ranges":[]}""");
+        Answer("/v1/operations", """{"operations":[]}""");
+
+        var run = await User.SucceedsAsync("status");
+
+        Assert.Contains("\nWarning: Auth differs\n", run.Text, StringComparison.Ordinal);
+        Assert.Contains(" 0.1.0+5468e57a\n", run.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_export_that_fails_halfway_leaves_an_empty_file_empty()
     {
         using var directory = new TemporaryDirectory();

@@ -10,7 +10,12 @@ namespace GrainDb.Api.Ring;
 
 /// <summary>All nodes by name.</summary>
 /// <param name="Nodes">The nodes.</param>
-public sealed record NodeList(IReadOnlyList<NodeView> Nodes);
+public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
+{
+    /// <summary>A sentence for each setting that must be the same on all live nodes, and is not.</summary>
+    public IReadOnlyList<string> Warnings =>
+        SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings)));
+}
 
 internal sealed class RingApi(IClusterView cluster, ApiOptions options)
 {

@@ -51,6 +51,7 @@ internal sealed class StatusVerb()
                 },
                 unhealthyRanges,
                 operations,
+                warnings = answers[0].Items("warnings"),
             },
             $"{health}: {up} of {Shown.Count(nodes.Count, "node")} up; "
                 + $"{Shown.Count(healthy, "range")} healthy, {degraded} degraded, {unavailable} unavailable"
@@ -59,6 +60,7 @@ internal sealed class StatusVerb()
         {
             if (nodes.Count < RangeHealth.UsualReplicas)
                 context.Output.Line("With fewer than three nodes, the loss of one can lose data.");
+            answers[0].Items("warnings").ForEach(warning => context.Output.Line($"Warning: {warning}"));
             PrintNodes(context.Output, nodes);
             PrintRanges(context.Output, unhealthyRanges, judge);
             if (operations.Count > 0)
@@ -80,7 +82,17 @@ internal sealed class StatusVerb()
     private static void PrintNodes(Output output, List<JsonElement> nodes)
     {
         output.Line();
-        using var table = output.Table("NODE", "UP", "STATE", "REGION", "WEIGHT", "RANGES", "LEADS", "ADDRESS", "VERSION");
+        using var table = output.Table(
+            "NODE",
+            "UP",
+            "STATE",
+            "REGION",
+            "WEIGHT",
+            "RANGES",
+            "LEADS",
+            "ADDRESS",
+            "VERSION"
+        );
         foreach (var node in nodes)
             table.Add(
                 node.Text("name"),

@@ -149,6 +149,12 @@ internal sealed record NodeRow(
     /// Whether a node that is draining has nothing left: neither replicas nor hints. Only the node itself can tell.
     /// </summary>
     public bool IsEmpty { get; init; }
+
+    /// <summary>
+    /// Its settings that must be the same on every node, by name; null from nodes of earlier versions.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public IReadOnlyDictionary<string, string>? Settings { get; init; }
 }
 
 /// <summary>Keys and encoding of the meta range's rows.</summary>

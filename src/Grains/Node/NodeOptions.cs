@@ -89,4 +89,9 @@ public sealed class NodeOptions
 
     /// <summary>The version of the program that runs the node.</summary>
     internal string Version { get; init; } = ProgramVersion.Of(typeof(NodeOptions).Assembly);
+
+    /// <summary>
+    /// Further settings that must be the same on every node, and that only the host knows, by their names.
+    /// </summary>
+    internal Dictionary<string, string> SharedHostSettings { get; } = new(StringComparer.Ordinal);
 }

@@ -134,6 +134,7 @@ internal sealed class ClusterView(
                     )
                     {
                         Version = reports[row.Name]?.Version,
+                        Settings = row.Settings,
                     };
                 }),
         ];

@@ -35,6 +35,7 @@ internal sealed class DatabaseMembership(
     SagaHomes sagaHomes,
     LiveNodes live,
     NodeHints hints,
+    SharedSettings settings,
     TimeProvider time,
     ILogger<DatabaseMembership> logger
 ) : BackgroundLoop
@@ -111,6 +112,7 @@ internal sealed class DatabaseMembership(
         if (live.HasLinks && snapshot.RegionOf(node.Name) is { } region && region != node.Region)
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
+        settings.Compare(snapshot);
         if (snapshot.FirstLive(live) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
@@ -211,6 +213,7 @@ internal sealed class DatabaseMembership(
                 Incarnation = storage.Identity.Incarnation,
                 Http = node.HttpEndpoint,
                 RecordFormat = NodeRow.CurrentRecordFormat,
+                Settings = settings.For(known),
                 IsEmpty =
                     known is { State: NodeState.Draining }
                     && !storage.Replicas.Values.Any(replica => replica.IsOpened)

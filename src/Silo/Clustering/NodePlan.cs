@@ -147,6 +147,9 @@ public sealed record NodePlan(
         var free = new Queue<int>(FreePorts.Take(options.Advertise, 2));
         var node = NodeOf(options, options.Name, options.Bootstrap, options.Http.UrlAt(options.Advertise));
         (node.Region, node.IsWitness, node.Weight) = (options.Region, options.IsWitness, options.Weight);
+        node.SharedHostSettings[Settings.Auth.Key] = options.RequiresKeys ? "keys" : "open";
+        if (options.Bootstrap.Count > 0)
+            node.SharedHostSettings[Settings.Bootstrap.Key] = string.Join(',', options.Bootstrap);
         return new NodePlan(
             node,
             options.Advertise,
