@@ -188,8 +188,8 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
 
     private async Task<MembershipTableContent> ReadCurrentAsync()
     {
-        var content = Read();
-        if (!content.Silos.Any(IsGone))
+        // On Windows no rename can replace a file that is open, so there readers take the lock too.
+        if (!OperatingSystem.IsWindows() && Read() is var content && !content.Silos.Any(IsGone))
             return content;
         using var exclusive = await LockAsync();
         return DeclareDead(Read());

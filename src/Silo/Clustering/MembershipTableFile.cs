@@ -8,8 +8,8 @@ namespace GrainDb.Silo.Clustering;
 
 /// <summary>
 /// Reads and writes the table's file: <c>{"checksum":"crc32 of the bytes of table","table":{…}}</c>. A write flushes a
-/// temporary file and renames it, so readers need no lock: they find the old table or the new one. A missing or damaged
-/// file is an error, never an empty table, because an empty table would let a second cluster form.
+/// temporary file and renames it, so on Unix readers need no lock: they find the old table or the new one. A missing or
+/// damaged file is an error, never an empty table, because an empty table would let a second cluster form.
 /// </summary>
 /// <remarks>
 /// .NET does not report a failed flush. That does no harm: after a crash of the machine no process is left that the

@@ -58,7 +58,8 @@ internal static class Founding
             RefuseOverwriting(data);
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
         var (founding, token) = Create(key, time);
-        DurableFile.Replace(files, unfinished, JsonSerializer.SerializeToUtf8Bytes(founding, FileJson.Default.FoundingFile));
+        SecretFile.Write(unfinished, JsonSerializer.Serialize(founding, FileJson.Default.FoundingFile));
+        files.SyncDirectory(data);
         SecretFile.Write(Path.Combine(data, AdminKeyFile), secret);
         WriteTokenAndAuthority(data, founding, token);
         files.Rename(unfinished, Path.Combine(data, Prepared));
@@ -161,7 +162,9 @@ internal static class Founding
 
     private static void RefuseOverwriting(string data)
     {
-        var present = Array.FindAll([AdminKeyFile, TokenFile, AuthorityFile], name => Path.Exists(Path.Combine(data, name)));
+        var present = Array.FindAll([AdminKeyFile, TokenFile, AuthorityFile], name =>
+            Path.Exists(Path.Combine(data, name))
+        );
         if (present.Length > 0)
             throw new StartRefusedException(
                 $"init {data}: would overwrite {string.Join(", ", present)} of another cluster. "
@@ -188,7 +191,11 @@ internal static class Founding
     {
         SecretFile.Write(Path.Combine(data, TokenFile), token.Text);
         var path = Path.Combine(data, AuthorityFile);
-        DurableFile.Replace(new NativeFileSystem(), path, Encoding.ASCII.GetBytes(founding.Record.Authority.Certificate + "\n"));
+        DurableFile.Replace(
+            new NativeFileSystem(),
+            path,
+            Encoding.ASCII.GetBytes(founding.Record.Authority.Certificate + "\n")
+        );
         if (!OperatingSystem.IsWindows()) // it is no secret, and its copies are for the clients of other users
             File.SetUnixFileMode(path, File.GetUnixFileMode(path) | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
