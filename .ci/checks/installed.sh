@@ -43,6 +43,15 @@ prints_what_it_says() { # command...: runs the client's README on an empty datab
     stop database
 }
 
+echo "--- the versions of dependencies"
+# Pack takes them from a private item of NuGet, which another SDK may rename.
+needed=$(for package in "$ARTIFACTS"/GrainDb.*.nupkg; do unzip -p "$package" '*.nuspec'; done |
+    grep -E '<dependency id="(GrainDb|Microsoft\.Orleans)\.')
+if grep -v -e 'id="GrainDb[^"]*" version="\[[^,"]*\]"' -e 'id="Microsoft[^"]*" version="[^"]*, 11.0.0)"' <<<"$needed"
+then
+    fail "these dependencies admit other versions"
+fi
+
 echo "--- the tool"
 mkdir home
 DOTNET_CLI_HOME=$scratch/home DOTNET_ADD_GLOBAL_TOOLS_TO_PATH=false DOTNET_GENERATE_ASPNET_CERTIFICATE=false \
