@@ -1,0 +1,163 @@
+using System.Net;
+using System.Text.Json;
+using GrainDb.Silo.Tests.Access;
+using GrainDb.Silo.Tests.Membership;
+using GrainDb.Silo.Tests.Telemetry;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Processes;
+
+/// <summary>What the program tells an operator who has made a mistake, and what it tells the monitoring.</summary>
+public sealed class OperatorTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int _http = TestPorts.Take();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Url => $"http://127.0.0.1:{_http}";
+
+    public void Dispose() => _directory.Dispose();
+
+    [LongFact]
+    public async Task Certificates_backups_and_the_version_show_also_after_a_restart()
+    {
+        await RunAsync("init");
+        await using (var first = Start([.. Node("a", Url), "--backups", "backups"]))
+        {
+            await ReadyAsync(first);
+            Assert.Equal(0, (await MetricsAsync(first))["graindb_backup_last_success_seconds"].Single());
+            await RunAsync("backup", "--to", "monday", "--endpoint", Url);
+            first.Terminate();
+            await first.EndsWellAsync(Token);
+        }
+
+        await using var again = Start(Node("a", Url));
+        await ReadyAsync(again);
+
+        var metrics = await MetricsAsync(again);
+        Assert.All(DocumentedMetricsTests.OfSettings, name => Assert.NotEmpty(metrics[name]));
+        Assert.Equal([0], metrics["graindb_backup_last_success_seconds"].Select(DaysUntil));
+        Assert.Equal(
+            [1, 30],
+            metrics["graindb_certificate_expiry_seconds"].Select(end => Math.Round(DaysUntil(end) / 365)).Order()
+        );
+        var node = JsonElement.Parse(await again.AnswersAsync($"{Url}/v1/nodes/a", HttpStatusCode.OK, Token));
+        Assert.Matches(@"^\d+\.\d+\.\d+", node.GetProperty("version").GetString());
+
+        static double DaysUntil(double unixTime) =>
+            Math.Round((unixTime - TimeProvider.System.GetUtcNow().ToUnixTimeSeconds()) / 86400);
+    }
+
+    [LongFact]
+    public async Task An_expired_certificate_is_logged_before_any_client_comes()
+    {
+        var expired = TestCertificate.Create(inDays: -10);
+        await File.WriteAllTextAsync(_directory["both.pem"], $"{expired.Certificate}\n{expired.Key}", Token);
+
+        await using var server = Start([
+            "--nodes",
+            "1",
+            "--http",
+            $"https://127.0.0.1:{_http}",
+            "--tls-cert",
+            "both.pem",
+        ]);
+
+        await LogsAsync(server, "[2154] clients refuse HTTPS, because its certificate expired on");
+    }
+
+    [LongFact]
+    public async Task A_join_at_the_port_of_HTTP_tells_the_cause_and_the_right_port()
+    {
+        await RunAsync("init");
+        await using var first = Start(Node("a", Url));
+        await ReadyAsync(first);
+
+        await using var second = Start([
+            .. Node("b", $"http://127.0.0.1:{TestPorts.Take()}"),
+            "--join",
+            $"127.0.0.1:{_http}",
+            "--token-file",
+            "data/join.token",
+        ]);
+
+        await LogsAsync(second, "--join needs the cluster port");
+        await LogsAsync(second, "The SSL connection could not be established: ");
+    }
+
+    [LongFact]
+    public async Task Paths_that_the_user_may_not_write_are_named_at_the_start()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        Directory.CreateDirectory(_directory["data/node1/ranges/7"]);
+        await File.WriteAllTextAsync(_directory["data/node1/ranges/7/log"], "", Token);
+        File.SetUnixFileMode(_directory["data/node1/ranges/7/log"], UnixFileMode.UserRead);
+        Directory.CreateDirectory(_directory["backups"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
+        // Modes bind root only without this capability.
+        string[] asUser = Environment.IsPrivilegedProcess
+            ? ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"]
+            : [];
+        await using var server = GrainDbProcess.StartThrough(
+            [.. asUser, GrainDbProcess.Binary],
+            _directory.Path,
+            new Dictionary<string, string>(),
+            ["--nodes", "1", "--http", Url, "--backups", "backups"]
+        );
+
+        Assert.Equal(2, await server.ExitAsync(Token));
+        Assert.Contains(
+            $"may not read or write {_directory["data/node1/ranges/7/log"]};",
+            server.Errors,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            $"WARNING: --backups {_directory["backups"]}: backups will fail",
+            server.Errors,
+            StringComparison.Ordinal
+        );
+    }
+
+    private static string[] Node(string name, string url) =>
+        [
+            "--node",
+            name,
+            "--http",
+            url,
+            "--silo-port",
+            $"{TestPorts.Take()}",
+            "--gateway-port",
+            $"{TestPorts.Take()}",
+            "--cluster-port",
+            $"{TestPorts.Take()}",
+        ];
+
+    private static async Task LogsAsync(GrainDbProcess process, string text)
+    {
+        await Members.UntilAsync(() => process.HasExited || process.Errors.Contains(text, StringComparison.Ordinal));
+        Assert.Contains(text, process.Errors, StringComparison.Ordinal);
+    }
+
+    private GrainDbProcess Start(string[] arguments) => GrainDbProcess.Start(_directory.Path, arguments);
+
+    private Task<string> ReadyAsync(GrainDbProcess process) =>
+        process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, Token);
+
+    private async Task RunAsync(params string[] arguments)
+    {
+        await using var process = Start(arguments);
+        await process.EndsWellAsync(Token);
+    }
+
+    /// <summary>The values of GrainDb's series, by the name of their metric.</summary>
+    private async Task<ILookup<string, double>> MetricsAsync(GrainDbProcess process) =>
+        (await process.AnswersAsync($"{Url}/metrics", HttpStatusCode.OK, Token))
+            .Split('\n')
+            .Where(line => line.StartsWith("graindb_", StringComparison.Ordinal))
+            .ToLookup(
+                line => line[..line.IndexOfAny(['{', ' '])],
+                line => double.Parse(line[(line.LastIndexOf('}') + 1)..].Split(' ')[1])
+            );
+}
