@@ -50,6 +50,8 @@ public static class GrainDbSilo
         services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
         services.AddPart<NameCheck>();
         services.AddPart<PermissionCheck>();
+        services.AddPart<UserGrains>();
+        services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
         services.AddSingleton(provider => new LocalDatabase(
             ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)
         ));

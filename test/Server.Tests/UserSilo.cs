@@ -11,6 +11,7 @@ public sealed class UserSilo : IAsyncLifetime
 {
     private readonly TemporaryDirectory _data = new();
     private IHost? _host;
+    private Task? _stopped;
 
     public int Port { get; } = TestPorts.Take();
 
@@ -45,7 +46,9 @@ public sealed class UserSilo : IAsyncLifetime
                     gatewayPort: 0,
                     new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port)
                 )
-                .ConfigureServices(services => services.AddSingleton<IFatalErrorHandler>(FatalErrors))
+                .ConfigureServices(services =>
+                    services.AddSingleton<IFatalErrorHandler>(FatalErrors).AddSingleton<SavedGrains>()
+                )
                 .AddGrainDb(options =>
                 {
                     (options.Node, options.DataDirectory, options.Bootstrap) = ("a", _data.Path, ["a"]);
@@ -60,12 +63,14 @@ public sealed class UserSilo : IAsyncLifetime
         await _host.StartAsync().WaitAsync(Hanging.Limit);
     }
 
+    public Task StopAsync() => _stopped ??= _host!.StopAsync().WaitAsync(Hanging.Limit);
+
     public async ValueTask DisposeAsync()
     {
         // Orleans cannot stop a silo whose start failed. It ends with the process.
         if (_host is not null && Get<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested)
         {
-            await _host.StopAsync().WaitAsync(Hanging.Limit);
+            await StopAsync();
             _host.Dispose();
         }
 

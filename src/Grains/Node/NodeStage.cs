@@ -20,8 +20,14 @@ internal static class NodeStage
     public const int Work = ServiceLifecycleStage.Active;
 
     /// <summary>
-    /// Nothing starts here. When the node stops, this stage is first and hands over its ranges, while the node still
-    /// gets and answers calls.
+    /// Nothing starts here. When the node stops, this stage hands over its ranges, while the node still gets and
+    /// answers calls.
     /// </summary>
     public const int Drain = ServiceLifecycleStage.Active + 1;
+
+    /// <summary>
+    /// Nothing starts here. When a user's silo stops, this stage is first and deactivates the user's grains, while the
+    /// node still takes their writes.
+    /// </summary>
+    public const int UserGrains = Drain + 1;
 }

@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
+using Orleans.Metadata;
+
+namespace GrainDb.Server.Hosting;
+
+/// <summary>
+/// Deactivates the user's grains when the silo begins to stop, so that they can still write in
+/// <see cref="IGrainBase.OnDeactivateAsync"/>. Orleans would deactivate them together with the node's own grains, and
+/// would activate none of those for a write.
+/// </summary>
+internal sealed class UserGrains(GrainClassMap classes)
+    : IConfigureGrainContextProvider,
+        ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>
+    /// A grain may activate another one while it is deactivated. But so may callers, who need not ever stop.
+    /// </summary>
+    private const int MaxRounds = 3;
+
+    private static readonly DeactivationReason Stopping = new(DeactivationReasonCode.ShuttingDown, "the silo stops");
+
+    private readonly Activations _activations = new();
+    private readonly WorkerPools _workerPools = new();
+
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(nameof(UserGrains), NodeStage.UserGrains, _ => Task.CompletedTask, StopAsync);
+
+    public bool TryGetConfigurator(
+        GrainType grainType,
+        GrainProperties properties,
+        [NotNullWhen(true)] out IConfigureGrainContext? configurator
+    )
+    {
+        configurator = null;
+        if (!classes.TryGetGrainClass(grainType, out var grainClass) || IsInfrastructure(grainClass))
+            return false;
+        var placement = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy);
+        configurator = placement == "StatelessWorkerPlacement" ? _workerPools : _activations;
+        return true;
+    }
+
+    /// <summary>The user's grains may need those of Orleans too, for example for streams.</summary>
+    private static bool IsInfrastructure(Type grainClass) =>
+        grainClass.Assembly == typeof(GrainDbNode).Assembly
+        || grainClass.FullName!.StartsWith("Orleans.", StringComparison.Ordinal);
+
+    /// <summary>If the host's time runs out, the later stages must still run.</summary>
+    private async Task StopAsync(CancellationToken cancellationToken)
+    {
+        for (var round = 0; round < MaxRounds && !cancellationToken.IsCancellationRequested; round++)
+        {
+            List<IGrainContext> grains = [.. _activations.All, .. _workerPools.All];
+            foreach (var grain in grains)
+                grain.Deactivate(Stopping, cancellationToken);
+            await Task.WhenAll(grains.Select(grain => grain.Deactivated))
+                .WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private sealed class Activations : IConfigureGrainContext
+    {
+        private readonly ConcurrentDictionary<ActivationId, IGrainContext> _active = new();
+
+        public IEnumerable<IGrainContext> All => _active.Values;
+
+        public void Configure(IGrainContext context)
+        {
+            var id = context.ActivationId;
+            _active[id] = context;
+            context
+                .Deactivated.ConfigureAwait(false)
+                .GetAwaiter()
+                .UnsafeOnCompleted(() => _active.TryRemove(id, out _));
+        }
+    }
+
+    /// <summary>
+    /// All stateless workers of one key have one context. Its <see cref="IGrainContext.Deactivated"/> covers only the
+    /// workers of the moment, so nothing tells its end, and it is held weakly.
+    /// </summary>
+    private sealed class WorkerPools : IConfigureGrainContext
+    {
+        private readonly ConditionalWeakTable<IGrainContext, object?> _pools = [];
+
+        public IEnumerable<IGrainContext> All => _pools.Select(pool => pool.Key);
+
+        public void Configure(IGrainContext context) => _pools.AddOrUpdate(context, null);
+    }
+}
