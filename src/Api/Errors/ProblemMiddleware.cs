@@ -63,6 +63,14 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
                 ErrorCode.OutcomeUnknown,
                 "The request did not finish within its time limit. It can still take effect."
             ),
+            OutOfMemoryException when readOnly => Failure.NotApplied(
+                ErrorCode.Unavailable,
+                "The node ran out of memory."
+            ),
+            OutOfMemoryException => Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                "The node ran out of memory. The request can still take effect."
+            ),
             _ => new Failure(
                 ErrorCode.Internal,
                 readOnly ? Outcome.NotApplied : Outcome.Unknown,

@@ -166,7 +166,7 @@ internal static class KeyRoutes
             )
             .WithQuery(
                 HistoryApi.LimitParameter,
-                "Most versions of a page, 1 to 1000; 1000 by default.",
+                "Most versions of a page, 1 to 1000; 1000 by default. A page also ends after 4 MiB of values.",
                 JsonSchemaType.Integer
             )
             .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page.")

@@ -32,7 +32,7 @@ internal static class BodyReader
     private static async ValueTask<byte[]> ReadKnownAsync(HttpContext context, int length)
     {
         var reader = context.Request.BodyReader;
-        var bytes = GC.AllocateUninitializedArray<byte>(length);
+        var bytes = Resize([], length);
         var filled = 0;
         while (true)
         {
@@ -74,8 +74,7 @@ internal static class BodyReader
             if (!result.IsCompleted)
                 continue;
             await SocketThreadMiddleware.LeaveAsync();
-            Array.Resize(ref bytes, filled);
-            return bytes;
+            return filled == bytes.Length ? bytes : Resize(bytes, filled);
         }
     }
 
@@ -87,7 +86,22 @@ internal static class BodyReader
             limit,
             Math.Max(Math.Max(FirstGuess, filled + more), (int)Math.Min(bytes.Length * 2L, limit))
         );
-        Array.Resize(ref bytes, Math.Max(size, filled + more));
+        bytes = Resize(bytes, Math.Max(size, filled + more));
+    }
+
+    /// <summary>If memory runs out here, it is still certain that the request has no effect.</summary>
+    private static byte[] Resize(ReadOnlySpan<byte> bytes, int length)
+    {
+        try
+        {
+            var resized = GC.AllocateUninitializedArray<byte>(length);
+            bytes[..Math.Min(bytes.Length, length)].CopyTo(resized);
+            return resized;
+        }
+        catch (OutOfMemoryException)
+        {
+            throw BadInput.Of(ErrorCode.Unavailable, $"The node has no memory for a body of {length} bytes.");
+        }
     }
 
     private static GrainDbException TooLarge(ErrorCode code, int limit, long? announced)

@@ -11,6 +11,9 @@ public interface ILoggedReplica
     /// <summary>Why its log takes nothing any more; null when it does.</summary>
     string? BrokenReason { get; }
 
+    /// <summary>Whether it broke because memory ran out. Its files are sound then.</summary>
+    bool IsOutOfMemory => false;
+
     /// <summary>Whether the log has records that the last checkpoint lacks.</summary>
     bool HasChanges { get; }
 

@@ -27,4 +27,7 @@ public enum LifeNews
 
     /// <summary>It was broken for the reason, was opened again, and can be used.</summary>
     Reopened,
+
+    /// <summary>Memory ran out. It will be opened again from its files.</summary>
+    OutOfMemory,
 }

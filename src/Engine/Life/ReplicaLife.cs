@@ -5,12 +5,12 @@ namespace GrainDb.Engine.Life;
 /// <summary>
 /// The life of one replica on its node while one process runs: it is opened when somebody needs it, closed when it is
 /// idle, repaired when it breaks, and removed in the end. The node does what its life decides, one step at a time. Only
-/// <see cref="Break"/> may be called at any time, on any thread.
+/// <see cref="Break"/> and <see cref="RanOutOfMemory"/> may be called at any time, on any thread.
 /// <para>
 /// A replica that votes is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says
 /// why that is safe. If its files are then found damaged, and a leader asks, its log is put aside, and the leader fills
 /// the replica again. If its promise is lost too, another replica has to take its place. An eventual replica is
-/// replaced at once: the others have what it acknowledged.
+/// replaced at once: the others have what it acknowledged. But any replica is opened again if only memory ran out.
 /// </para>
 /// </summary>
 /// <param name="votes">Whether it votes.</param>
@@ -101,13 +101,11 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
             !mayReopen ? Remedy.Inspect
             : votes ? Remedy.Reopen
             : Remedy.Replace;
-        if (_brokenReason is null || remedy > _remedy)
-            _remedy = remedy;
-        if (_brokenReason is not null)
-            return;
-        _brokenReason = reason;
-        Tell(LifeNews.Broken, reason);
+        BreakWith(remedy, LifeNews.Broken, reason);
     }
+
+    /// <summary>The replica gave up its state, and answers nothing until it is opened again.</summary>
+    public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
 
     /// <summary>The replica left memory.</summary>
     public void Closed() => _state = LifeState.Idle;
@@ -117,6 +115,16 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     /// <summary>Its files are deleted.</summary>
     public void Removed() => (_state, _brokenReason) = (LifeState.Removed, null);
+
+    private void BreakWith(Remedy remedy, LifeNews news, string reason)
+    {
+        if (_brokenReason is null || remedy > _remedy)
+            _remedy = remedy;
+        if (_brokenReason is not null)
+            return;
+        _brokenReason = reason;
+        Tell(news, reason);
+    }
 
     private bool FindsDamage(Action open)
     {
@@ -128,6 +136,11 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
             (_state, _problem) = (LifeState.Open, null);
             if (brokenBefore is not null)
                 tell(LifeNews.Reopened, brokenBefore);
+            return false;
+        }
+        catch (Exception exception) when (OutOfMemory.IsCause(exception))
+        {
+            RanOutOfMemory(); // with a pause before the next attempt, which fills the heap again
             return false;
         }
         catch (Exception exception)

@@ -232,6 +232,11 @@ public sealed class ReplicatedValue : IAsyncDisposable
         {
             return BrokenReason is null ? work() : default;
         }
+        catch (Exception exception) when (OutOfMemory.IsCause(exception))
+        {
+            _acceptor.Replica.DropState();
+            return default;
+        }
         catch (Exception exception)
             when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
         {

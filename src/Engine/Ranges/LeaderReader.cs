@@ -202,10 +202,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             );
         }
 
-        var hasMore = versions.Count > limit;
-        if (hasMore)
-            versions.RemoveAt(limit);
-
+        var hasMore = HistoryPage.Cut(versions, limit);
         if (!leadership.Log!.HasLease && await leadership.WhyNotConfirmedAsync() is { } unconfirmed)
             return HistoryResult.Failed(unconfirmed);
         var items = versions.ConvertAll(version =>

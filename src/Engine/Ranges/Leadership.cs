@@ -38,8 +38,11 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public RequestRate Requests { get; } = new(options.Time);
 
     /// <summary>Why the leader refuses requests; null while it serves. Guarded by the gate.</summary>
-    public Failure? Refusal { get; private set; } =
-        Failure.NotApplied(ErrorCode.Unavailable, $"range {options.Descriptor.Id} has no leader yet");
+    public Failure? Refusal
+    {
+        get => Replica.IsOutOfMemory ? OutOfMemory.Refusal(Range, options.Node) : field;
+        private set;
+    } = Failure.NotApplied(ErrorCode.Unavailable, $"range {options.Descriptor.Id} has no leader yet");
 
     /// <summary>
     /// Whether the range is about to be split: it prepares no transactions meanwhile. Guarded by the gate.
@@ -159,7 +162,18 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
                 return T.Failed(NoQuorum());
             Attempted<T> attempted;
             lock (Replica.Gate)
-                attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(patience);
+            {
+                try
+                {
+                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(patience);
+                }
+                catch (OutOfMemoryException)
+                {
+                    Replica.DropState(); // the attempt may have proposed a record without noting its locks
+                    throw;
+                }
+            }
+
             if (attempted.Blocked is not { } blocked)
                 return await attempted.Answer;
             await blocked;

@@ -88,26 +88,34 @@ internal sealed class ProposalQueue(Leadership leadership)
         LoggedWrite logged = default
     )
     {
-        var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
-        if (_payload.Capacity > KeptPayloadBytes)
-            _payload = new();
-        if (!isTaken)
-            return null;
-        var proposal = new Proposal(lsn, timestamp, writes, result)
+        try
         {
-            HasRecord = true,
-            GcThreshold = gcThreshold,
-            Transactional = transactional,
-            Logged = logged,
-        };
-        _pending.Enqueue(proposal);
-        _records++;
-        _repetitions += logged.IsRepetition ? 1 : 0;
-        _lastLsn = lsn;
-        _lastTimestamp = timestamp;
-        foreach (var write in writes ?? [])
-            Overlay.Propose(write, timestamp);
-        return proposal;
+            var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
+            if (_payload.Capacity > KeptPayloadBytes)
+                _payload = new();
+            if (!isTaken)
+                return null;
+            var proposal = new Proposal(lsn, timestamp, writes, result)
+            {
+                HasRecord = true,
+                GcThreshold = gcThreshold,
+                Transactional = transactional,
+                Logged = logged,
+            };
+            _pending.Enqueue(proposal);
+            _records++;
+            _repetitions += logged.IsRepetition ? 1 : 0;
+            _lastLsn = lsn;
+            _lastTimestamp = timestamp;
+            foreach (var write in writes ?? [])
+                Overlay.Propose(write, timestamp);
+            return proposal;
+        }
+        catch (OutOfMemoryException)
+        {
+            _replica.DropState(); // the log may have a record that later requests would not see
+            throw;
+        }
     }
 
     /// <summary>Returns an empty buffer for the next payload. It is reused for the following one.</summary>
@@ -185,7 +193,16 @@ internal sealed class ProposalQueue(Leadership leadership)
             return false;
         if (applied.HasRecord)
         {
-            Apply(applied);
+            try
+            {
+                Apply(applied);
+            }
+            catch (OutOfMemoryException)
+            {
+                _replica.DropState();
+                throw;
+            }
+
             _records--; // after Apply: if that throws, half of the record may be applied, and reads must stay below it
             _repetitions -= applied.Logged.IsRepetition ? 1 : 0;
         }

@@ -78,8 +78,10 @@ public sealed partial class RangeLeader
                 _ = ChangeMembershipAsync(Configuration.Voters, _acceptor.Options.CampaignTimeout);
             return failure;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
+            if (OutOfMemory.IsCause(exception))
+                _replica.DropState();
             var refusal = ToRefusal(exception);
             Stop(refusal);
             // The leader may already serve, and others would have to wait for its lease.

@@ -201,6 +201,13 @@ public sealed partial class RangeLeader
     /// <summary>Advances time. The host calls this several times per heartbeat interval.</summary>
     public void Tick()
     {
+        if (_replica.IsOutOfMemory && _leadership.Log is { } log)
+        {
+            log.End(OutOfMemory.NewException());
+            Stop(OutOfMemory.Refusal(Range, _options.Node)); // also if memory ran out during an earlier end
+            return;
+        }
+
         _leadership.Log?.Tick();
         Changes.Tick();
         _unfinished.Tick();
@@ -291,6 +298,7 @@ public sealed partial class RangeLeader
         var broken = $"range {Range} is broken on node {_options.Node}: {exception.Message}";
         return exception switch
         {
+            _ when _replica.IsOutOfMemory => OutOfMemory.Refusal(Range, _options.Node),
             DiskFullException => _leadership.FullDisk(exception.Message),
             DeposedException => Failure.NotApplied(
                 ErrorCode.RangeMoved,

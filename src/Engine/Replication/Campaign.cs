@@ -187,7 +187,7 @@ internal sealed class Campaign(
         {
             return await transport.PromiseAsync(member, request);
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return null;
         }

@@ -220,6 +220,11 @@ public sealed partial class ReplicaAcceptor
         {
             return Answer(AppendOutcome.Unable) with { Detail = exception.Message };
         }
+        catch (OutOfMemoryException)
+        {
+            Replica.DropState(); // the log may have a configuration that memory lacks
+            throw;
+        }
 
         var bound = ReplicationFaults.CommitUnverified ? log.LastLsn : verified;
         Applier.Commit(request.CommitLsn < bound ? request.CommitLsn : bound, verified, request.Closed);

@@ -20,6 +20,18 @@ internal sealed partial class ReplicatedLog
     /// <summary>Sends what is due to each peer without a request under way. Any thread, no lock held.</summary>
     private void Pump()
     {
+        try
+        {
+            SendDue();
+        }
+        catch (OutOfMemoryException)
+        {
+            _acceptor.Replica.DropState(); // as in Guarded
+        }
+    }
+
+    private void SendDue()
+    {
         List<(Peer Peer, AppendRequest Request)>? ready = null;
         lock (_gate)
         {
@@ -211,10 +223,17 @@ internal sealed partial class ReplicatedLog
         long sentAt;
         lock (_gate)
             (number, sentAt) = (peer.SentNumber, peer.SentAt);
-        var answer = await _transport.AppendAsync(peer.Replica, request);
-        if (isCopy)
-            await PaceCopyAsync(peer, sentAt, request.Records.Length);
-        OnAnswer(peer, request, number, sentAt, answer);
+        try
+        {
+            var answer = await _transport.AppendAsync(peer.Replica, request);
+            if (isCopy)
+                await PaceCopyAsync(peer, sentAt, request.Records.Length);
+            OnAnswer(peer, request, number, sentAt, answer);
+        }
+        catch (OutOfMemoryException)
+        {
+            _acceptor.Replica.DropState(); // as in Guarded
+        }
     }
 
     private void OnAnswer(Peer peer, AppendRequest request, long number, long sentAt, AppendAnswer? answer)

@@ -75,13 +75,13 @@ internal sealed partial class ReplicatedLog
         _options = acceptor.Options;
         _bounds = acceptor.Replica.Options.GroupCommit;
         _time = time;
-        _schedule = schedule;
+        _schedule = work => schedule(() => Guarded(work));
         _observer = observer;
         _flush = Flush;
         _rest = new BatchRest(_options.LongestBatchRest, time);
         _restTimer = time.CreateTimer(
-            static log => ((ReplicatedLog)log!).OnRested(),
-            this,
+            onRested => Guarded((Action)onRested!),
+            new Action(OnRested),
             Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan
         );
@@ -202,6 +202,8 @@ internal sealed partial class ReplicatedLog
     {
         Lsn firstNotCommitted;
         Lsn firstNotSent;
+        if (OutOfMemory.IsCause(reason))
+            _acceptor.Replica.DropState(); // first, because the answers need memory
         lock (_gate)
         {
             if (_ended is not null)
@@ -217,6 +219,22 @@ internal sealed partial class ReplicatedLog
         _restTimer.Dispose();
         _observer.OnFailed(reason, firstNotCommitted, firstNotSent);
         CompleteWaiters();
+    }
+
+    /// <summary>
+    /// Runs work that nobody waits for. An exception would end the process, or leave a batch or a peer waiting for
+    /// ever. The owner ends the leadership when it finds the state dropped.
+    /// </summary>
+    private void Guarded(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (OutOfMemoryException)
+        {
+            _acceptor.Replica.DropState();
+        }
     }
 
     private bool HasRoom(int payloadBytes)

@@ -79,7 +79,16 @@ public sealed partial class RangeReplica
                 {
                     if (!_state.Splits.TryPeek(out var oldest) || oldest != split)
                         return true; // a snapshot has replaced the state
-                    more = _state.Store.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
+                    try
+                    {
+                        more = _state.Store.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
+                    }
+                    catch (OutOfMemoryException)
+                    {
+                        DropState();
+                        throw;
+                    }
+
                     if (!more)
                         _lastSplit = _state.Splits.Dequeue().Lsn;
                 }

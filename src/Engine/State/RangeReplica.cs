@@ -21,7 +21,8 @@ namespace GrainDb.Engine.State;
 /// </para>
 /// <para>
 /// Promising and appending need only the log. So the chains may stay on disk for a while (<see cref="IsLoaded"/>).
-/// Until they are loaded, nothing is applied, read, collected or written to a checkpoint.
+/// Until they are loaded, nothing is applied, read, collected or written to a checkpoint. The same holds for good
+/// after <see cref="DropState"/>.
 /// </para>
 /// <see cref="Gate"/> guards all mutable state. It is held only briefly, and never across an await.
 /// </summary>
@@ -29,12 +30,15 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 {
     private const int CheckpointSliceBytes = 256 * 1024;
 
+    // Shared by all replicas that have dropped their state, so that dropping needs no memory.
+    private static readonly RangeState Dropped = new() { IsTorn = true };
+
     private readonly HardStateFile _hardState;
 
     // Held while the state is loaded or replaced. Taken after an acceptor's turn and before the gate.
     private readonly Lock _loading = new();
     private volatile CheckpointReader? _unloaded; // the checkpoint from which the chains will be loaded
-    private RangeState _state = new();
+    private volatile RangeState _state = new();
     private int _checkpointing;
     private volatile CheckpointPace? _pace; // of the checkpoint that is being written
     private Lsn _lastChange;
@@ -81,7 +85,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     internal Lock Gate { get; } = new();
 
     /// <summary>Whether the version chains are in memory.</summary>
-    public bool IsLoaded => _unloaded is null;
+    public bool IsLoaded => _unloaded is null && _state != Dropped;
+
+    /// <inheritdoc/>
+    public bool IsOutOfMemory => _state == Dropped || Log.IsOutOfMemory;
 
     /// <exception cref="InvalidOperationException">
     /// The state is not loaded. Check <see cref="IsLoaded"/> first: keys that are not in memory must not count as
@@ -89,9 +96,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// </exception>
     internal MvccStore Store => IsLoaded ? _state.Store : throw NotLoaded;
 
-    internal TransactionState Transactions => _state.Transactions;
+    internal TransactionState Transactions => _state != Dropped ? _state.Transactions : throw NotLoaded;
 
-    private InvalidOperationException NotLoaded => new($"range {Range}: its state is not loaded");
+    private Exception NotLoaded =>
+        _state == Dropped
+            ? OutOfMemory.NewException()
+            : new InvalidOperationException($"range {Range}: its state is not loaded");
 
     internal ConfigurationLog Configurations { get; private set; }
 
@@ -160,10 +170,13 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// </exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content. The replica is broken.</exception>
     /// <exception cref="WalIOException">The checkpoint cannot be read. The call may be repeated.</exception>
+    /// <exception cref="OutOfMemoryException">The state does not fit, or was dropped. The replica is broken.</exception>
     public void Load()
     {
         lock (_loading)
         {
+            if (_state == Dropped)
+                throw NotLoaded;
             if (_unloaded is not { } checkpoint)
                 return;
             ObjectDisposedException.ThrowIf(_disposed, this);
@@ -177,6 +190,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 _failure = exception.Message;
                 throw;
             }
+            catch (OutOfMemoryException)
+            {
+                DropState();
+                throw;
+            }
 
             lock (Gate)
             {
@@ -185,6 +203,21 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             }
 
             checkpoint.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// Memory ran out, so a change may have ended half way. Gives the state up, which frees its memory, and breaks the
+    /// log. The host then opens the replica again. Whoever changes the state must call this before leaving the gate.
+    /// Allocates nothing.
+    /// </summary>
+    public void DropState()
+    {
+        Log.BreakOutOfMemory();
+        lock (Gate)
+        {
+            _state.IsTorn = true;
+            _state = Dropped;
         }
     }
 
@@ -201,8 +234,17 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             throw new InvalidDataException($"range {Range}: record {record.Lsn} cannot follow {AppliedLsn}");
         if (!IsLoaded)
             throw NotLoaded;
-        if (_state.Apply(record))
-            _lastChange = record.Lsn;
+        try
+        {
+            if (_state.Apply(record))
+                _lastChange = record.Lsn;
+        }
+        catch (OutOfMemoryException)
+        {
+            DropState();
+            throw;
+        }
+
         AppliedLsn = record.Lsn;
         AppliedTimestamp = Timestamp.Later(AppliedTimestamp, record.Timestamp);
         if (record.Type == RangeRecordType.Split)
@@ -362,6 +404,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             {
                 Reload();
             }
+            catch (OutOfMemoryException)
+            {
+                DropState();
+                throw;
+            }
             catch (Exception exception)
             {
                 _failure = $"the log was replaced by a snapshot whose state is unreadable: {exception.Message}";
@@ -403,7 +450,15 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         {
             if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.CollectMeanwhile))
                 return true;
-            progress = Store.CollectSlice(maxKeys);
+            try
+            {
+                progress = Store.CollectSlice(maxKeys);
+            }
+            catch (OutOfMemoryException)
+            {
+                DropState();
+                throw;
+            }
         }
 
         RangeInstruments.CollectedVersions.Add(progress.FreedVersions);

@@ -26,6 +26,9 @@ internal sealed class RangeState
     /// <summary>Splits whose new range may still need this state, in the order of the log.</summary>
     public Queue<RangeSplit> Splits { get; } = new();
 
+    /// <summary>Whether a change may have ended half way. Then no checkpoint may be made of this state.</summary>
+    public bool IsTorn { get; set; }
+
     /// <summary>Applies a record.</summary>
     /// <returns>Whether the record changed the content of a checkpoint.</returns>
     /// <exception cref="InvalidDataException">The record is invalid.</exception>
@@ -87,7 +90,11 @@ internal sealed class RangeState
     }
 
     /// <summary>Begins a checkpoint of the present state. <see cref="EndCheckpoint"/> must always follow.</summary>
-    public RangeStateCheckpoint BeginCheckpoint() => new(Store.BeginCheckpoint(), Transactions.Capture(), Bound);
+    public RangeStateCheckpoint BeginCheckpoint()
+    {
+        var transactions = Transactions.Capture(); // first: if memory runs out, nobody ends the store's checkpoint
+        return new(Store.BeginCheckpoint(), transactions, Bound);
+    }
 
     /// <summary>
     /// Begins to copy the state of a range that was split off. <see cref="EndCheckpoint"/> must always follow.
@@ -122,7 +129,9 @@ internal sealed class RangeState
             cancellationToken.ThrowIfCancellationRequested();
             block.ResetWrittenCount();
             lock (gate)
-                more = Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
+                more = IsTorn
+                    ? throw OutOfMemory.NewException()
+                    : Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
             into(block.WrittenSpan);
         } while (more);
         foreach (var transactionBlock in checkpoint.Transactions.Blocks(maxBlockBytes))

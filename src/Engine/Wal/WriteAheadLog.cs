@@ -45,6 +45,7 @@ public sealed partial class WriteAheadLog : IDisposable
     // The disk is full; later appends may have used the reserve and do not prove that there is space again.
     private bool _onReserve;
     private Exception? _brokenBy;
+    private volatile bool _isOutOfMemory;
     private WalCounters _counters;
     private long _appendedBytes;
     private long _checkpointedBytes;
@@ -159,6 +160,9 @@ public sealed partial class WriteAheadLog : IDisposable
                 return _status;
         }
     }
+
+    /// <summary>Whether the log is broken because memory ran out, and not because the disk failed.</summary>
+    internal bool IsOutOfMemory => _isOutOfMemory;
 
     /// <summary>Why the log is not healthy; empty if it is.</summary>
     public string StatusReason
@@ -371,11 +375,26 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>Ends the log's service for good. The first reason stays.</summary>
     internal WalBrokenException Break(string reason, Exception cause)
     {
+        if (OutOfMemory.IsCause(cause))
+            BreakOutOfMemory();
         lock (_gate)
         {
             if (_status != WalStatus.Broken)
                 (_status, _statusReason, _brokenBy) = (WalStatus.Broken, $"{reason}: {cause.Message}", cause);
             return new(_statusReason, cause);
+        }
+    }
+
+    /// <summary>
+    /// Ends the log's service, because it or its owner may be half changed in memory. The files are as after a kill of
+    /// the process. Allocates nothing.
+    /// </summary>
+    internal void BreakOutOfMemory()
+    {
+        lock (_gate)
+        {
+            if (_status != WalStatus.Broken)
+                (_status, _statusReason, _isOutOfMemory) = (WalStatus.Broken, OutOfMemory.Reason, true);
         }
     }
 

@@ -147,7 +147,7 @@ internal sealed class ClockWatch(
                 _answered.Add(other);
             }
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return; // silence
         }

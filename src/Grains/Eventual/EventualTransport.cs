@@ -182,7 +182,7 @@ internal sealed class EventualTransport(
                 : live.Find(to) is null ? null
                 : await there();
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return null;
         }

@@ -54,11 +54,17 @@ internal sealed class NodeHints(
     public Task<CloseHintsAnswer> CloseAsync(CloseHintsRequest request) =>
         Store?.CloseAsync(request) ?? Task.FromResult(new CloseHintsAnswer(IsClosed: false, 0));
 
-    /// <summary>Opens the log if it is not open. Blocks.</summary>
+    /// <summary>Opens the log if it is not open, or again after memory ran out. Blocks.</summary>
     public void TryOpen()
     {
         lock (_opening)
         {
+            if (_store is { IsOutOfMemory: true } broken)
+            {
+                _store = null;
+                broken.Dispose(); // a flush that is still under way only answers
+            }
+
             if (_store is not null || _isStopped)
                 return;
             try

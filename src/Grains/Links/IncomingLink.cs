@@ -67,7 +67,7 @@ internal sealed class IncomingLink(
                 serializer.SerializeToArray(await call(serializer.Deserialize<FarCall>(body)!, cancellation.Token))
             );
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             // A call that ends here by cancellation may have had its effect, and its caller has cancelled nothing.
             connection.Send(

@@ -144,7 +144,7 @@ internal sealed class OutgoingLink(
                 (_open, _silence) = ((connection, ending), TimeSpan.Zero);
             return await connection.RunAsync(Receive, () => _isHeard = true, ending.Token);
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             return exception is OperationCanceledException ? "no answer" : exception.WithCauses();
         }
@@ -182,7 +182,7 @@ internal sealed class OutgoingLink(
                         ? answer.TrySetResult(content)
                         : answer.TrySetException((Exception)content!);
             }
-            catch (Exception exception) when (exception is not OutOfMemoryException)
+            catch (Exception exception)
             {
                 answer.TrySetException(
                     new TimeoutException($"the answer of node {node} cannot be read: {exception.WithCauses()}")

@@ -55,7 +55,8 @@ internal sealed class RegionLinks(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        var listening = ListenAsync(stopping);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var listening = ListenAsync(ending.Token);
         try
         {
             using var timer = new SharedTimer(Round, time);
@@ -75,6 +76,7 @@ internal sealed class RegionLinks(
         }
         finally
         {
+            await ending.CancelAsync(); // the loop may have failed while the node runs
             await Task.WhenAll(_links.Keys.Select(EndAsync).Append(listening).ToList())
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -47,21 +47,20 @@ internal sealed class RangeMaintenance(
         }
     }
 
-    private async Task CollectGarbageAsync(CancellationToken stopping)
+    /// <summary>One round of collection over all loaded replicas.</summary>
+    public async Task CollectGarbageAsync(CancellationToken stopping)
     {
-        foreach (var slot in host.Open)
+        foreach (var slot in host.Open.TakeWhile(_ => !stopping.IsCancellationRequested))
         {
-            if (slot is { Leader: null, Replica: { } follower })
-                GarbageCollection.CollectSlice(follower);
-            if (
-                stopping.IsCancellationRequested
-                || slot.Leader is not { IsStopped: false } leader
-                || !garbage.IsDue(leader, options.ShortestCollectionInterval)
-            )
-                continue;
             try
             {
-                await garbage.CollectAsync(leader);
+                if (
+                    slot.Leader is { IsStopped: false } leader
+                    && garbage.IsDue(leader, options.ShortestCollectionInterval)
+                )
+                    await garbage.CollectAsync(leader);
+                else if (slot.Replica is { } replica)
+                    await GarbageCollection.SweepAsync(replica);
             }
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)

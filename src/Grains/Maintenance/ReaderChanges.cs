@@ -108,7 +108,7 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         {
             return await voters.PrepareAsync(leader, name, lost);
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             ReaderChangesLog.NotChanged(
                 logger,

@@ -161,7 +161,7 @@ internal sealed class WideRanges(
         {
             return host.FindOpen(range) is { } acceptor && acceptor.Id == replica ? acceptor.GetHint(earlier) : earlier;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return earlier; // the replica was just closed, or a snapshot replaced its log
         }

@@ -7,4 +7,7 @@ internal static partial class BackgroundLoopLog
 {
     [LoggerMessage(1090, LogLevel.Critical, "{Loop} failed and will not run until this node restarts")]
     public static partial void Failed(ILogger logger, Exception exception, string loop);
+
+    [LoggerMessage(1091, LogLevel.Error, "{Loop} ran out of memory and begins again; give the node more memory")]
+    public static partial void OutOfMemory(ILogger logger, string loop);
 }

@@ -1,3 +1,4 @@
+using GrainDb.Engine;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Node;
@@ -5,6 +6,9 @@ namespace GrainDb.Grains.Node;
 /// <summary>Background work of a node, from the start of a stage until the node stops.</summary>
 internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
+    /// <summary>Short, because leases depend on some loops.</summary>
+    private static readonly TimeSpan PauseAfterOutOfMemory = TimeSpan.FromMilliseconds(100);
+
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
@@ -20,7 +24,8 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
     protected abstract ILogger Logger { get; }
 
     /// <summary>
-    /// Runs until the token is cancelled. An <see cref="OperationCanceledException"/> then is a normal end.
+    /// Runs until the token is cancelled. An <see cref="OperationCanceledException"/> then is a normal end. It is
+    /// called again if memory runs out.
     /// </summary>
     /// <remarks>
     /// Wait for grain calls with the token. In a silo that was declared dead, a call can take a second to fail, and the
@@ -46,14 +51,27 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
     /// </summary>
     private async Task RunAndLogFailureAsync()
     {
-        try
+        for (var isRepeated = false; ; isRepeated = true)
         {
-            await RunAsync(_stopping.Token);
-        }
-        catch (Exception exception) when (!_stopping.IsCancellationRequested)
-        {
-            BackgroundLoopLog.Failed(Logger, exception, GetType().Name);
-            throw;
+            try
+            {
+                if (isRepeated)
+                {
+                    // Inside the try block, because the pause and the log need memory too.
+                    await Task.Delay(PauseAfterOutOfMemory, _stopping.Token);
+                    BackgroundLoopLog.OutOfMemory(Logger, GetType().Name);
+                }
+
+                await RunAsync(_stopping.Token);
+                return;
+            }
+            catch (Exception exception) when (!_stopping.IsCancellationRequested)
+            {
+                if (OutOfMemory.IsCause(exception))
+                    continue;
+                BackgroundLoopLog.Failed(Logger, exception, GetType().Name);
+                throw;
+            }
         }
     }
 

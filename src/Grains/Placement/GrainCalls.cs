@@ -1,3 +1,4 @@
+using GrainDb.Engine;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Grains.Placement;
@@ -6,13 +7,14 @@ namespace GrainDb.Grains.Placement;
 /// What the exceptions of grain calls say of the call's effect. Orleans sends a request once: if its node dies or the
 /// connection breaks, the caller gets a <see cref="SiloUnavailableException"/>, and if no answer comes, a
 /// <see cref="TimeoutException"/>. The grain may have run in both cases. Any other rejection, and a placement that
-/// fails, mean that no grain has begun to run.
+/// fails, mean that no grain has begun to run. Memory can run out at any point, on either node.
 /// </summary>
 internal static class GrainCalls
 {
     /// <summary>Whether the call itself failed, rather than the code around it.</summary>
     public static bool IsCallFailure(Exception exception) =>
-        exception is TimeoutException or OrleansException or PlacementUnavailableException;
+        exception is TimeoutException or OrleansException or PlacementUnavailableException
+        || OutOfMemory.IsCause(exception);
 
     /// <summary>Why certainly no grain ran; null when one may have run.</summary>
     public static Failure? WhyRejected(Exception exception) =>
@@ -34,7 +36,12 @@ internal static class GrainCalls
     /// <param name="exception">How the call ended.</param>
     /// <param name="unanswered">The failure if the grain may have run.</param>
     public static Failure? ToFailure(Exception exception, Failure unanswered) =>
-        WhyRejected(exception) ?? (IsCallFailure(exception) ? unanswered : null);
+        OutOfMemory.IsCause(exception)
+            ? unanswered with
+            {
+                Detail = "a node ran out of memory during the request",
+            }
+            : WhyRejected(exception) ?? (IsCallFailure(exception) ? unanswered : null);
 
     /// <summary>Waits for a grain call.</summary>
     /// <exception cref="GrainDbException">The call itself failed.</exception>

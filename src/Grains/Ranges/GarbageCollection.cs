@@ -43,20 +43,21 @@ internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock
         var inForce = await leader.Retention.RaiseThresholdAsync(
             IsHeld(leader.Descriptor.Keyspace) ? Timestamp.Zero : clock.Now().Add(-KeyspaceOf(leader).Retention)
         );
-        for (var pass = 0; pass < MaxPasses && leader.Replica.HasGarbage; pass++)
-        {
-            while (!leader.Replica.CollectGarbageSlice(KeysPerSlice))
-                await Task.Yield();
-        }
-
+        await SweepAsync(leader.Replica);
         return inForce;
     }
 
-    /// <summary>A follower collects for itself what the log's threshold freed: a slice.</summary>
-    public static void CollectSlice(RangeReplica replica)
+    /// <summary>
+    /// Removes all that the log's threshold has freed. With a bound for each call, a follower would fall behind a
+    /// leader that overwrites faster.
+    /// </summary>
+    public static async Task SweepAsync(RangeReplica replica)
     {
-        if (replica.HasGarbage)
-            replica.CollectGarbageSlice(KeysPerSlice);
+        for (var pass = 0; pass < MaxPasses && replica.HasGarbage; pass++)
+        {
+            while (!replica.CollectGarbageSlice(KeysPerSlice))
+                await Task.Yield();
+        }
     }
 
     /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>

@@ -58,7 +58,7 @@ internal sealed class LeaderCampaign(
                 ? await RunAsync(divided, activation)
                 : result;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             return new()
             {

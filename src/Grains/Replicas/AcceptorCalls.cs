@@ -1,3 +1,4 @@
+using GrainDb.Engine;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -45,12 +46,20 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         return answers!;
     }
 
-    /// <summary>Calls a replica. It breaks when its disk fails, or when records contradict what is committed.</summary>
+    /// <summary>
+    /// Calls a replica. It breaks when its disk fails, memory runs out, or records contradict what is committed.
+    /// </summary>
     public T Guarded<T>(RangeId range, ReplicaAcceptor acceptor, Func<T> work, Func<T> otherwise)
     {
         try
         {
             return work();
+        }
+        catch (Exception exception) when (OutOfMemory.IsCause(exception))
+        {
+            acceptor.Replica.DropState();
+            host.MarkBroken(range, acceptor, OutOfMemory.Reason, mayReopen: true);
+            return otherwise();
         }
         catch (Exception exception)
             when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)

@@ -36,7 +36,7 @@ internal sealed class EventualHost(
             slot.Touch();
             if (open.BrokenReason is not { } reason)
                 return new(open);
-            slot.Life.Break(reason);
+            slot.Break(open, reason);
             return new((EventualReplica?)null);
         }
 
@@ -62,8 +62,12 @@ internal sealed class EventualHost(
             {
                 if (news == LifeNews.Broken)
                     EventualHostLog.Broken(logger, range, reason);
-                else
+                else if (news == LifeNews.OutOfMemory)
+                    ReplicaHostLog.OutOfMemory(logger, range);
+                else if (news == LifeNews.NotOpened)
                     EventualHostLog.NotOpened(logger, range, reason);
+                else
+                    ReplicaHostLog.Reopened(logger, range, reason);
             }));
 
     protected override void OpenFiles(EventualSlot slot)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
@@ -122,6 +123,8 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
     /// <summary>Makes the replica usable, where that can be done now. In its turn.</summary>
     protected async Task UseAsync(TSlot slot, bool byLeader)
     {
+        if (slot.Logged is { IsOutOfMemory: true })
+            slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
         if (_isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
@@ -139,7 +142,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
             return;
         await slot.Checkpoints!.CloseAsync();
         if (replica.BrokenReason is { } reason)
-            slot.Life.Break(reason); // a log that failed is not forgotten with its memory
+            slot.Break(replica, reason); // a log that failed is not forgotten with its memory
         else if (checkpoint && replica.HasChanges)
             await Task.Run(() => WriteCheckpoint(slot, pace: null, cancellationToken), CancellationToken.None);
         await slot.CloseAsync();
@@ -199,7 +202,10 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         {
             return null; // the log has everything
         }
-        catch (Exception exception) when (exception is IOException or WalBrokenException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is IOException or WalBrokenException or ObjectDisposedException
+                || OutOfMemory.IsCause(exception)
+            )
         {
             // A full disk is told once for the node.
             if (exception is not DiskFullException || storage.Room.WhyFull is null)

@@ -1,3 +1,4 @@
+using GrainDb.Engine;
 using GrainDb.Engine.Life;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
@@ -33,9 +34,18 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 
     /// <summary>Why the replica is broken; null when it is not.</summary>
     public Failure? Broken =>
-        life.BrokenReason is { } reason
-            ? Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}")
-            : null;
+        life.BrokenReason is not { } reason ? null
+        : reason == OutOfMemory.Reason ? OutOfMemory.Refusal(range, node)
+        : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");
+
+    /// <summary>Tells the life that the replica in memory has failed. May be called outside the turn.</summary>
+    public void Break(ILoggedReplica replica, string reason, bool mayReopen = true)
+    {
+        if (replica.IsOutOfMemory)
+            life.RanOutOfMemory();
+        else
+            life.Break(reason, mayReopen);
+    }
 
     /// <summary>Completes what is reported of an idle replica, where this one is in memory.</summary>
     /// <param name="idle">The report of an idle one.</param>

@@ -77,7 +77,7 @@ internal sealed class Heartbeats(Func<INodeGrain?> find)
                 ? answers
                 : null;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return null;
         }

@@ -80,6 +80,14 @@ internal static partial class ReplicaHostLog
     )]
     public static partial void NotFinished(ILogger logger, RangeId range, string voters, string reason);
 
+    [LoggerMessage(
+        1330,
+        LogLevel.Error,
+        "range {Range}: the node ran out of memory, and opens the replica again from its files; "
+            + "if this repeats, give the node more memory"
+    )]
+    public static partial void OutOfMemory(ILogger logger, RangeId range);
+
     [LoggerMessage(1314, LogLevel.Error, "a request to a range failed unexpectedly")]
     public static partial void Unexpected(ILogger logger, Exception exception);
 }

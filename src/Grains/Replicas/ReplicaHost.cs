@@ -67,7 +67,7 @@ internal sealed class ReplicaHost(
             && Time.GetTimestamp() < until
         )
             return new((null, false));
-        if (slot is { Acceptor: { } open, Life.BrokenReason: null })
+        if (slot is { Acceptor: { Replica.IsOutOfMemory: false } open, Life.BrokenReason: null })
             return new(open.Id == replica ? (open, false) : (null, true));
         return Storage.FindReplica(range) is { IsEventual: false } entry && entry.Id == replica
             ? OpenAsync(SlotOf(range), byLeader)
@@ -179,7 +179,7 @@ internal sealed class ReplicaHost(
     public void MarkBroken(RangeId range, ReplicaAcceptor acceptor, string reason, bool mayReopen)
     {
         if (FindSlot(range) is { } slot && slot.Acceptor == acceptor)
-            slot.Life.Break(reason, mayReopen);
+            slot.Break(acceptor.Replica, reason, mayReopen);
     }
 
     protected override ReplicaSlot NewSlot(RangeId range) =>
@@ -187,6 +187,8 @@ internal sealed class ReplicaHost(
             {
                 if (news == LifeNews.Broken)
                     ReplicaHostLog.Broken(logger, range, reason);
+                else if (news == LifeNews.OutOfMemory)
+                    ReplicaHostLog.OutOfMemory(logger, range);
                 else if (news == LifeNews.NotOpened)
                     ReplicaHostLog.NotOpened(logger, range, reason);
                 else
@@ -325,7 +327,7 @@ internal sealed class ReplicaHost(
         await leader.Ended;
         local.Remove(leader);
         if (leader.Replica.BrokenReason is { } reason && slot.Replica == leader.Replica)
-            slot.Life.Break(reason);
+            slot.Break(leader.Replica, reason);
         await EndLeadershipAsync(leader, _ => true);
     }
 

@@ -75,7 +75,7 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
             {
                 return Find(to.Node) is { } grain ? await call(grain, message) : null;
             }
-            catch (Exception exception) when (exception is not OutOfMemoryException)
+            catch (Exception)
             {
                 return null;
             }

@@ -1,3 +1,4 @@
+using GrainDb.Engine;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
@@ -62,6 +63,11 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
                     await Task.Delay(Round, time);
                 await Task.Run(acceptor.Load);
                 return;
+            }
+            catch (Exception exception) when (OutOfMemory.IsCause(exception))
+            {
+                acceptor.Replica.DropState();
+                onBroken(OutOfMemory.Reason);
             }
             catch (Exception exception)
                 when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)

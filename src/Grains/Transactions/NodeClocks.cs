@@ -69,7 +69,7 @@ internal sealed class NodeClocks(
         {
             return (await grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync().WaitAsync(Patience, time)).Newest;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return Timestamp.Zero;
         }

@@ -23,7 +23,7 @@ public static class KeyLimits
     /// <summary>Items of one page when the request has no limit.</summary>
     public const int DefaultScanLimit = 100;
 
-    /// <summary>Bytes of keys and values after which a page ends early.</summary>
+    /// <summary>Bytes of keys and values after which a page of a scan or of a history ends early.</summary>
     public const int MaxScanPageBytes = 4 * 1024 * 1024;
 
     /// <summary>Most versions that one history request returns.</summary>

@@ -46,7 +46,7 @@ internal sealed class OwnDeathWatch(
             )
                 return false;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception)
         {
             return false; // Orleans logs it when the table fails
         }

@@ -144,7 +144,14 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
                 (_newest, _leftOut) = (null, 0);
             }
 
-            newest?.Invoke(leftOut);
+            try
+            {
+                newest?.Invoke(leftOut);
+            }
+            catch (OutOfMemoryException)
+            {
+                // On the timer's thread that would end the process. Only this entry is lost.
+            }
         }
 
         private void Refill()

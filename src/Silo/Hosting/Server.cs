@@ -336,7 +336,7 @@ public sealed class Server : IAsyncDisposable
         {
             await group.GiveUpAsync();
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             _abandoned = true;
             var why = exception is TimeoutException ? exception.Message : $"its silo failed to stop: {exception}";

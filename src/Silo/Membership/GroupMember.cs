@@ -317,7 +317,7 @@ internal sealed class GroupMember : IAsyncDisposable
                 if (_addresses.Entries is var entries && entries != saved)
                     (Directory.Addresses, saved) = (entries, entries);
             }
-            catch (Exception exception) when (exception is not OutOfMemoryException)
+            catch (Exception exception)
             {
                 MembershipLog.FilesFailed(_logger, exception.WithCauses()); // the node lives on these ticks
             }
@@ -363,7 +363,7 @@ internal sealed class GroupMember : IAsyncDisposable
                     "the new one has ended already; the clock of this node or of the group's leader is wrong"
                 );
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             MembershipLog.NotRenewed(_logger, _certificate.End, exception.WithCauses());
         }

@@ -118,6 +118,15 @@ public sealed class ErrorTableTests
         Assert.DoesNotContain("secret", failure.Detail, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("GET", ErrorCode.Unavailable, Outcome.NotApplied)]
+    [InlineData("PUT", ErrorCode.OutcomeUnknown, Outcome.Unknown)]
+    public void Memory_that_ran_out_is_no_bug(string method, ErrorCode code, Outcome outcome)
+    {
+        var failure = ProblemMiddleware.Describe(new InsufficientMemoryException(), method);
+        Assert.Equal((code, outcome), (failure.Code, failure.Outcome));
+    }
+
     [Fact]
     public void Time_that_ran_out_leaves_a_write_uncertain()
     {

@@ -25,6 +25,22 @@ public sealed class BackgroundLoopTests
     }
 
     [Fact]
+    public async Task ALoopThatRanOutOfMemoryBeginsAgain()
+    {
+        var (runs, again) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        using var loop = new Loop(_listener, _ =>
+            ++runs == 1 ? throw new InsufficientMemoryException() : Task.FromResult(again.TrySetResult())
+        );
+        var lifecycle = new Lifecycle(loop);
+
+        await lifecycle.StartAsync();
+
+        Assert.Equal(1091, (await _listener.Heard.Task).Id);
+        await again.Task;
+        await lifecycle.StopAsync();
+    }
+
+    [Fact]
     public async Task ALoopThatIsStoppedSaysNothing()
     {
         using var loop = new Loop(_listener, stopping => Task.Delay(Timeout.Infinite, stopping));

@@ -58,6 +58,25 @@ public sealed class ReplicaLifeTests
         Assert.Equal(0, _putAside);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_replica_that_ran_out_of_memory_keeps_its_files_and_is_opened_until_it_fits(bool votes)
+    {
+        var life = Life(votes);
+        Use(life);
+        life.RanOutOfMemory();
+
+        Assert.True(Use(life, byLeader: true, new WalBrokenException("no room", new InsufficientMemoryException())));
+        Assert.Equal((OutOfMemory.Reason, false), (life.BrokenReason, life.IsLost));
+        Assert.False(Use(life));
+        _time.Advance(life.PauseBetweenReopenings);
+        Assert.True(Use(life));
+
+        Assert.Equal((LifeState.Open, 0), (life.State, _putAside));
+        Assert.Equal([LifeNews.OutOfMemory, LifeNews.Reopened], _told.Select(told => told.News));
+    }
+
     [Fact]
     public void A_damaged_log_is_read_once_more_and_then_put_aside_for_a_leader()
     {

@@ -89,6 +89,9 @@ public sealed class HintStore : IDisposable
     /// <summary>Why the log failed for good; null while it is sound.</summary>
     public string? BrokenReason => _log.Status == WalStatus.Broken ? _log.StatusReason : null;
 
+    /// <summary>Whether it failed only because memory ran out. Then it can be opened again.</summary>
+    public bool IsOutOfMemory => _log.IsOutOfMemory;
+
     /// <summary>Opens a node's hint log and recovers it after a crash, or creates it.</summary>
     /// <param name="options">Where, and within which bounds.</param>
     /// <param name="files">The files.</param>

@@ -80,6 +80,9 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <summary>Why the log failed for good; null while it is sound.</summary>
     public string? BrokenReason => _log.Status == WalStatus.Broken ? _log.StatusReason : null;
 
+    /// <inheritdoc/>
+    public bool IsOutOfMemory => _log.IsOutOfMemory;
+
     /// <summary>Opens the replica and recovers it after a crash, or creates it.</summary>
     /// <param name="options">What it is.</param>
     /// <param name="files">The files.</param>
@@ -368,7 +371,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     }
 
     private static Failure Refused(Exception exception) =>
-        exception is DiskFullException or ObjectDisposedException
+        exception is DiskFullException or ObjectDisposedException or OutOfMemoryException
             ? Failure.NotApplied(ErrorCode.Unavailable, $"the replica cannot write: {exception.Message}")
             : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the replica failed while it wrote: {exception.Message}");
 }

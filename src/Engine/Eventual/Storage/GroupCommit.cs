@@ -13,7 +13,8 @@ internal interface IRecordBatch : IDisposable
 /// <summary>
 /// Carries out operations on a state with a log, in order: evaluates all that wait, makes them durable with one write
 /// and one sync, then shows and answers them. One flush at a time, on a thread that the host provides. Nothing of a
-/// batch is visible before all of it is durable, so a failed flush leaves nothing to take back.
+/// batch is visible before all of it is durable, so a failed flush leaves nothing to take back. Only if memory runs out
+/// after that, the state may lack a part of the log. Then the log breaks, and its owner must be opened again.
 /// </summary>
 /// <typeparam name="TBatch">What one flush adds.</typeparam>
 internal sealed class GroupCommit<TBatch>
@@ -70,8 +71,8 @@ internal sealed class GroupCommit<TBatch>
             _busy = true;
         }
 
-        if (start)
-            _schedule(Flush);
+        if (start && !TrySchedule())
+            Flush();
         return operation.Task;
     }
 
@@ -102,41 +103,90 @@ internal sealed class GroupCommit<TBatch>
                 : new Refusal("too much waits for the disk", IsFull: true)
         : null;
 
+    /// <summary>Does not throw when memory runs out: on the host's thread that would end the process.</summary>
     private void Flush()
     {
-        List<LogOperation<TBatch>> taken = [];
-        using (var batch = _begin())
-        {
-            while (batch.Records.Bytes.Length < FullBytes && TryDequeue() is { } operation)
-            {
-                if (TryEvaluate(operation, batch))
-                    taken.Add(operation);
-            }
-
-            var failure = TryAppend(batch);
-            if (failure is null)
-                _show(batch);
-            foreach (var operation in taken)
-            {
-                if (failure is null)
-                    operation.Complete();
-                else
-                    operation.Fail(failure);
-            }
-        }
-
         bool more;
         TaskCompletionSource? ended;
-        lock (_gate)
+        do
         {
-            more = _busy = _queue.Count > 0;
-            ended = _ended;
-        }
+            try
+            {
+                FlushBatch();
+            }
+            catch (OutOfMemoryException)
+            {
+                // Not even the answers could be made. Their callers run into their time limits.
+            }
 
-        if (more)
-            _schedule(Flush);
-        else
+            lock (_gate)
+            {
+                more = _busy = _queue.Count > 0;
+                ended = _ended;
+            }
+        } while (more && !TrySchedule());
+
+        if (!more)
             ended?.TrySetResult();
+    }
+
+    /// <returns>False if memory ran out. The caller must then flush itself, because nobody else will.</returns>
+    private bool TrySchedule()
+    {
+        try
+        {
+            _schedule(Flush);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
+    private void FlushBatch()
+    {
+        List<LogOperation<TBatch>> taken = [];
+        var failure = TryCommit(taken);
+        foreach (var operation in taken)
+        {
+            if (failure is null)
+                operation.Complete();
+            else
+                operation.Fail(failure);
+        }
+    }
+
+    /// <summary>Evaluates waiting operations until a batch is full, and makes it durable and visible.</summary>
+    /// <param name="taken">Receives the operations that need an answer.</param>
+    /// <returns>Why they have failed; null if they have not.</returns>
+    private Exception? TryCommit(List<LogOperation<TBatch>> taken)
+    {
+        TBatch? batch = null;
+        try
+        {
+            try
+            {
+                // An operation is taken before the batch begins, so that the queue gets shorter whatever fails.
+                while (batch?.Records.Bytes.Length is null or < FullBytes && TryDequeue() is { } operation)
+                {
+                    taken.Add(operation);
+                    batch ??= _begin();
+                    if (!TryEvaluate(operation, batch))
+                        taken.RemoveAt(taken.Count - 1);
+                }
+            }
+            catch (OutOfMemoryException exception)
+            {
+                return exception; // nothing was written
+            }
+
+            return batch is null ? null : TryAppendAndShow(batch);
+        }
+        finally
+        {
+            batch?.Dispose();
+        }
     }
 
     private LogOperation<TBatch>? TryDequeue()
@@ -167,20 +217,26 @@ internal sealed class GroupCommit<TBatch>
     }
 
     /// <returns>
-    /// Why the batch is not durable; null when it is. Unless the disk was full, the log is broken for good.
+    /// Why the batch is not durable and visible; null when it is. Unless the disk was full, the log is broken for good.
     /// </returns>
-    private Exception? TryAppend(TBatch batch)
+    private Exception? TryAppendAndShow(TBatch batch)
     {
-        if (batch.Records.IsEmpty)
-            return null;
         try
         {
-            _log.Append(batch.Records);
+            if (!batch.Records.IsEmpty)
+                _log.Append(batch.Records);
+            _show(batch);
             return null;
         }
         catch (Exception exception) when (exception is DiskFullException or WalBrokenException)
         {
             return exception;
+        }
+        catch (OutOfMemoryException exception)
+        {
+            _log.BreakOutOfMemory();
+            _ = Close(); // waiting operations must not be evaluated on a part of this batch
+            return new WalBrokenException(OutOfMemory.Reason, exception);
         }
     }
 }

@@ -14,8 +14,8 @@ internal abstract class LogOperation<TBatch>(int bytes)
     public abstract void Complete();
 
     /// <summary>
-    /// It failed. Nothing happened after <see cref="Wal.DiskFullException"/> and <see cref="ObjectDisposedException"/>;
-    /// otherwise the outcome is unknown.
+    /// It failed. Nothing happened after <see cref="Wal.DiskFullException"/>, <see cref="OutOfMemoryException"/> and
+    /// <see cref="ObjectDisposedException"/>; otherwise the outcome is unknown.
     /// </summary>
     public abstract void Fail(Exception exception);
 }

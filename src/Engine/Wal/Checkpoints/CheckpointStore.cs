@@ -148,7 +148,7 @@ internal sealed class CheckpointStore
         {
             return new(this, header, origin, pace);
         }
-        catch (DiskFullException)
+        catch (Exception exception) when (exception is DiskFullException or OutOfMemoryException)
         {
             _writing = false;
             throw;

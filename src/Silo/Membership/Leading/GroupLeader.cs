@@ -290,7 +290,7 @@ internal sealed class GroupLeader(
         {
             await work;
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception)
         {
             MembershipLog.LeaderFailed(logger, exception.WithCauses());
         }
