@@ -10,7 +10,9 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Partitioning">The partitioning of its keyspace.</param>
 /// <param name="Node">The node's stable name.</param>
 /// <param name="Region">The node's region.</param>
-/// <param name="MaxValueBytes">The largest value in bytes, up to <see cref="KeyLimits.AbsoluteMaxValueBytes"/>.</param>
+/// <param name="MaxValueBytes">
+/// The largest value in bytes, up to <see cref="KeyLimits.AbsoluteMaxValueBytes"/>. System keyspaces always have that.
+/// </param>
 /// <param name="Nonce">
 /// A random number for each activation. It distinguishes a restarted leader from its predecessor.
 /// </param>

@@ -3,6 +3,7 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -142,7 +143,7 @@ internal sealed class RequestChecks(Leadership leadership)
         bytes = 0;
         if (writes.Length > 0 && WriteRefusal.WhyNotWrite(leadership.Replica.Clock) is { } ahead)
             return ahead;
-        var maxValueBytes = leadership.Options.MaxValueBytes;
+        var maxValueBytes = WriteRules.MaxValueBytes(_descriptor.Keyspace, leadership.Options.MaxValueBytes);
         foreach (var write in writes)
         {
             if (!_descriptor.Contains(write.Key.Span))

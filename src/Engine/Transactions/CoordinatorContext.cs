@@ -27,7 +27,7 @@ public sealed record CoordinatorContext
     /// <summary>The node's stable name.</summary>
     public required string Node { get; init; }
 
-    /// <summary>The largest value in bytes.</summary>
+    /// <summary>The largest value in bytes, except in system keyspaces.</summary>
     public required int MaxValueBytes { get; init; }
 
     /// <summary>Whether the transactions are the database's own, which may write system keyspaces.</summary>

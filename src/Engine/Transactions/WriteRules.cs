@@ -13,12 +13,13 @@ internal static class WriteRules
     {
         if (KeyLimits.Check(write.Key) is { } invalid)
             return invalid;
-        if (!context.MayWriteSystem && keyspace.StartsWith("system.", StringComparison.Ordinal))
+        if (!context.MayWriteSystem && IsSystem(keyspace))
             return Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only for clients");
-        if (write.Value.Length > context.MaxValueBytes)
+        var maxValueBytes = MaxValueBytes(keyspace, context.MaxValueBytes);
+        if (write.Value.Length > maxValueBytes)
             return Failure.NotApplied(
                 ErrorCode.ValueTooLarge,
-                $"the value has {write.Value.Length} bytes; the limit is {context.MaxValueBytes}"
+                $"the value has {write.Value.Length} bytes; the limit is {maxValueBytes}"
             );
         return write.ContentType.Length > KeyLimits.MaxContentTypeBytes || !Ascii.IsValid(write.ContentType)
             ? Failure.NotApplied(
@@ -27,6 +28,13 @@ internal static class WriteRules
             )
             : null;
     }
+
+    /// <summary>
+    /// The largest value of a keyspace. The setting binds only clients: the database's own records have sizes of their
+    /// own, or keep values that were written under an earlier setting.
+    /// </summary>
+    public static int MaxValueBytes(string keyspace, int ofClients) =>
+        IsSystem(keyspace) ? KeyLimits.AbsoluteMaxValueBytes : ofClients;
 
     /// <summary>Whether a condition is true for a key.</summary>
     /// <param name="condition">The condition.</param>
@@ -65,4 +73,6 @@ internal static class WriteRules
             CheckKind.AtMost => Increment.Read(found?.Value) <= check.Bound,
             _ => throw new ArgumentOutOfRangeException(nameof(check), check.Kind, "unknown check"),
         };
+
+    private static bool IsSystem(string keyspace) => keyspace.StartsWith("system.", StringComparison.Ordinal);
 }

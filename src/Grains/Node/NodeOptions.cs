@@ -84,7 +84,7 @@ public sealed class NodeOptions
     /// <summary>How long they must do so.</summary>
     public TimeSpan SplitAfter { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The largest value in bytes.</summary>
+    /// <summary>The largest value that a client may write, in bytes.</summary>
     public int MaxValueBytes { get; set; } = Interfaces.Keys.KeyLimits.DefaultMaxValueBytes;
 
     /// <summary>The version of the program that runs the node.</summary>
