@@ -323,15 +323,8 @@ internal sealed class KeyspaceCatalog(
                 }
 
                 await replicas.RetireAsync(snapshot, existing, cancellationToken);
-                var rows = existing
-                    .Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id)))
-                    .Concat(
-                        snapshot
-                            .Splits.Where(split => split.New.Keyspace == name)
-                            .Select(split => MetaChange.Delete(MetaRows.SplitKey(split.Range)))
-                    )
-                    .Prepend(MetaChange.Delete(MetaRows.KeyspaceKey(name)));
-                if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken))
+                var (rows, isLast) = KeyspaceRemoval.Next(snapshot, existing);
+                if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken) && isLast)
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: repeated is not null);
             }
             catch (Exception exception) when (deleted is not null || IsUnknown(exception))
@@ -350,9 +343,9 @@ internal sealed class KeyspaceCatalog(
                 is { State: KeyspaceState.Creating or KeyspaceState.Restoring, Keyspace.RestoredTo.IsZero: false }
                 && existing.Keyspace.RestoredTo != wanted.RestoredTo;
 
-    /// <summary>Not another one of the same name that was created since: range ids are never used again.</summary>
+    /// <summary>Not another one of the same name that was created since. A forced failover leaves it there.</summary>
     private static bool IsThere(MetaSnapshot snapshot, KeyspaceMap map) =>
-        snapshot.FindKeyspace(map.Keyspace.Name) is { } found && found.Ranges[0].Id == map.Ranges[0].Id;
+        snapshot.FindKeyspace(map.Keyspace.Name)?.Keyspace.CreatedAt == map.Keyspace.CreatedAt;
 
     private static bool IsUnknown(Exception exception) =>
         exception is GrainDbException { Failure.Outcome: Outcome.Unknown };

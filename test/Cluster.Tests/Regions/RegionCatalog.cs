@@ -170,7 +170,12 @@ internal sealed class RegionCatalog
     public void Write(params MetaChange[] changes)
     {
         foreach (var change in changes)
-            _rows[change.Key] = change.Row!;
+        {
+            if (change.Row is { } row)
+                _rows[change.Key] = row;
+            else
+                _rows.Remove(change.Key);
+        }
     }
 
     private void Write(NodeRow node) => Write(MetaChange.Put(MetaRows.NodeKey(node.Name), node));
