@@ -99,7 +99,7 @@ internal sealed class HintDelivery(
                 _notBefore[target.Id] = time.GetTimestamp() + (long)(Pause.TotalSeconds * time.TimestampFrequency);
         }
 
-        await handoff.TellLostAsync();
+        await handoff.TellLostAsync(stopping);
     }
 
     /// <summary>Only the meta range tells that a partition was deleted; this node may not know a new one yet.</summary>

@@ -177,7 +177,7 @@ internal sealed class EventualTrio
     public HandoffReport HandOff(string node, ReplicaDescriptor target) =>
         Run(NewHandoff(node).RunAsync(target, CancellationToken.None));
 
-    public void TellLost(string node) => Run(ToldAsync(node));
+    public void TellLost(string node) => Run(TellLostAsync(node, CancellationToken.None));
 
     /// <summary>Runs all work, and lets time pass, until the task is complete.</summary>
     public T Run<T>(Task<T> task)
@@ -199,9 +199,9 @@ internal sealed class EventualTrio
             work();
     }
 
-    private async Task<bool> ToldAsync(string node)
+    public async Task<bool> TellLostAsync(string node, CancellationToken cancellationToken)
     {
-        await NewHandoff(node).TellLostAsync();
+        await NewHandoff(node).TellLostAsync(cancellationToken);
         return true;
     }
 

@@ -132,6 +132,13 @@ public sealed class RepairTests
         Assert.Single(trio.Hints["node4"].Lost);
 
         trio.Heal();
+        trio.Delays["node3"] = TimeSpan.FromHours(1);
+        using var stop = new CancellationTokenSource();
+        var unanswered = trio.TellLostAsync("node4", stop.Token);
+        stop.Cancel();
+        Assert.ThrowsAny<OperationCanceledException>(() => trio.Run(unanswered));
+
+        trio.Delays.Clear();
         trio.TellLost("node4");
         Assert.Empty(trio.Hints["node4"].Lost);
         Assert.True(trio.Replica("node3").Standing.NeedsRepair);

@@ -61,16 +61,25 @@ public sealed class Handoff(
     }
 
     /// <summary>Tells replicas that hints for them were lost.</summary>
-    public async Task TellLostAsync()
+    public Task TellLostAsync() => TellLostAsync(CancellationToken.None);
+
+    /// <summary>Tells replicas that hints for them were lost. Those on nodes that are down hear it later.</summary>
+    /// <exception cref="OperationCanceledException">The caller gave up.</exception>
+    public async Task TellLostAsync(CancellationToken cancellationToken)
     {
         foreach (var lost in store.Lost)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             var gone =
                 configurations(lost.Partition) is not { } configuration || !configuration.Contains(lost.Target.Id);
-            if (gone || await transport.MarkForRepairAsync(lost.Partition, lost.Target) == true)
+            if (gone || await TryTellAsync(lost).WaitAsync(cancellationToken))
                 await store.ToldAsync(lost);
         }
     }
+
+    private async Task<bool> TryTellAsync(HintTarget lost) =>
+        transport.IsReachable(lost.Target.Node)
+        && await transport.MarkForRepairAsync(lost.Partition, lost.Target) == true;
 
     /// <summary>
     /// Tries the target first. A target that joined lately may refuse a hint that others still take; then one of them
