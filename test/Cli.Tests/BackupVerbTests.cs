@@ -44,6 +44,11 @@ public sealed class BackupVerbTests : IDisposable
             (await user.SucceedsAsync("history", "color", "-k", "copy")).Text
         );
 
+        await user.FailsAsync(3, "no such keyspace", "backup", "--leave-out", "cahce");
+        await user.SucceedsAsync("backup", "--to", "part", "--since", "second", "--leave-out", "default,cache");
+        Assert.Matches("part .* cache,default", (await user.SucceedsAsync("backup", "list")).Text);
+        await user.FailsAsync(3, "no keyspace 'default'", "restore", "part", "-k", "default", "--as", "none");
+
         await user.FailsAsync(3, "'default' has keys", "restore", "second");
         await user.FailsAsync(3, "never overwritten", "backup", "--to", "first");
         await user.FailsAsync(3, "not a path", "backup", "--to", "../outside");

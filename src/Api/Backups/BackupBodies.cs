@@ -19,6 +19,9 @@ internal sealed record BackupBody
         "Name of an earlier backup. The new one has only the changes since then, where the retention still has them."
     )]
     public string? Since { get; init; }
+
+    [Description("Keyspaces that are not saved, for example because a range of theirs is lost.")]
+    public IReadOnlyList<string?>? LeaveOut { get; init; }
 }
 
 /// <summary>The body of <c>POST /v1/admin/restore</c>.</summary>

@@ -18,11 +18,12 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, BackupJson.Default.BackupBody);
         var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), "POST /v1/admin", "backups", bytes);
+        var request = new BackupRequest(body.To, body.History ?? true, body.Since)
+        {
+            LeaveOut = [.. (body.LeaveOut ?? []).Select(name => CheckKeyspace("leaveOut", name ?? "")!)],
+        };
         using var deadline = Deadline.Start(context);
-        return Accepted(
-            context,
-            await backups.BeginBackupAsync(new(body.To, body.History ?? true, body.Since), stamp, deadline.Token)
-        );
+        return Accepted(context, await backups.BeginBackupAsync(request, stamp, deadline.Token));
     }
 
     public async Task<Accepted<BackupJob>> RestoreAsync(HttpContext context)

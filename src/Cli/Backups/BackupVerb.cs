@@ -19,6 +19,11 @@ internal sealed class BackupVerb : Verb
         "--no-history",
         "Save only the present values. No earlier moment can be restored then."
     );
+    private readonly Option<string> _leaveOut = OptionTypes.Text(
+        "--leave-out",
+        "KEYSPACES",
+        "Keyspaces that are not saved, separated by commas. For those that are unavailable."
+    );
     private readonly Option<bool> _noWait = Jobs.NoWait();
 
     public BackupVerb()
@@ -34,6 +39,7 @@ internal sealed class BackupVerb : Verb
         Add(_to);
         Add(_since);
         Add(_noHistory);
+        Add(_leaveOut);
         Add(_noWait);
         Add(new ListBackupsVerb());
         Add(new VerifyBackupVerb());
@@ -42,12 +48,14 @@ internal sealed class BackupVerb : Verb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var body = new
+        var body = new Dictionary<string, object?>(StringComparer.Ordinal)
         {
-            To = context.Get(_to),
-            Since = context.Get(_since),
-            History = !context.Get(_noHistory),
+            ["to"] = context.Get(_to),
+            ["since"] = context.Get(_since),
+            ["history"] = !context.Get(_noHistory),
         };
+        if (context.Get(_leaveOut) is { } keyspaces) // a server of an earlier version refuses the member, even as null
+            body["leaveOut"] = keyspaces.Split(',');
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/backups", body, cancellationToken);
         return await Jobs.FollowAsync(context, job, !context.Get(_noWait), cancellationToken);
     }

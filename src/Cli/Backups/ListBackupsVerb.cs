@@ -21,14 +21,15 @@ internal sealed class ListBackupsVerb()
             return ExitCode.Success;
         }
 
-        using (var backups = context.Output.Table("BACKUP", "TIME", "SIZE", "SINCE"))
+        using (var backups = context.Output.Table("BACKUP", "TIME", "SIZE", "SINCE", "LEFT OUT"))
         {
             foreach (var backup in list.Items("backups"))
                 backups.Add(
                     backup.Text("name"),
                     Shown.Time(backup.Member("time").GetDateTimeOffset()),
                     Shown.Size(backup.Number("bytes")),
-                    backup.Text("since")
+                    backup.Text("since"),
+                    string.Join(',', backup.Items("leftOut"))
                 );
         }
 

@@ -17,7 +17,11 @@ public sealed record BackupManifest(
     long NextRangeId,
     BackupLink? Since,
     IReadOnlyList<BackupPart> Parts
-);
+)
+{
+    /// <summary>Keyspaces that existed, and that its request has left out.</summary>
+    public IReadOnlyList<string> LeftOut { get; init; } = [];
+}
 
 /// <summary>Names an earlier backup in the same directory.</summary>
 /// <param name="Name">Its name.</param>
@@ -26,7 +30,9 @@ public sealed record BackupLink(string Name, Guid Id);
 
 /// <summary>One keyspace in a backup.</summary>
 /// <param name="Keyspace">Its configuration.</param>
-/// <param name="Incarnation">The id of its first range, which tells it from other keyspaces that had its name.</param>
+/// <param name="Incarnation">
+/// Tells its history from others under its name: of earlier keyspaces, and from before a forced failover.
+/// </param>
 /// <param name="Starts">The first routing key of each range.</param>
 /// <param name="IsIncremental">Whether it has only the versions above the timestamp of the previous backup.</param>
 /// <param name="HistoryFrom">
@@ -40,7 +46,16 @@ public sealed record BackupPart(
     bool IsIncremental,
     Timestamp HistoryFrom,
     BackupExtent Blocks
-);
+)
+{
+    /// <summary>The times whose writes forced failovers have taken from it, oldest first.</summary>
+    public IReadOnlyList<LostInterval> Lost { get; init; } = [];
+}
+
+/// <summary>A time whose writes a forced failover has taken back. Backups from before it may have them.</summary>
+/// <param name="After">The last moment that was kept.</param>
+/// <param name="UpTo">The moment of the failover.</param>
+public readonly record struct LostInterval(Timestamp After, Timestamp UpTo);
 
 /// <summary>Consecutive blocks of a file.</summary>
 /// <param name="Offset">Position of the first one.</param>

@@ -22,7 +22,10 @@ internal static partial class ManifestCodec
                 manifest.NextRangeId,
                 manifest.Since,
                 [.. manifest.Parts.Select(Encode)]
-            ),
+            )
+            {
+                LeftOut = NullIfEmpty(manifest.LeftOut),
+            },
             Json.Default.Manifest
         );
 
@@ -34,7 +37,7 @@ internal static partial class ManifestCodec
             return
                 JsonSerializer.Deserialize(json, Json.Default.Manifest) is { } manifest
                 && manifest.Parts.All(part => part is not null)
-                ? new(
+                ? new BackupManifest(
                     manifest.Id,
                     manifest.Database,
                     Parse(manifest.Timestamp),
@@ -42,6 +45,9 @@ internal static partial class ManifestCodec
                     manifest.Since,
                     [.. manifest.Parts.Select(Decode)]
                 )
+                {
+                    LeftOut = WithoutNull(manifest.LeftOut ?? []),
+                }
                 : null;
         }
         catch (JsonException)
@@ -58,7 +64,12 @@ internal static partial class ManifestCodec
             part.IsIncremental,
             part.HistoryFrom.ToString(),
             part.Blocks
-        );
+        )
+        {
+            Lost = NullIfEmpty([
+                .. part.Lost.Select(lost => new Interval(lost.After.ToString(), lost.UpTo.ToString())),
+            ]),
+        };
 
     private static BackupPart Decode(Part part) =>
         new(
@@ -68,7 +79,13 @@ internal static partial class ManifestCodec
             part.IsIncremental,
             Parse(part.HistoryFrom),
             part.Blocks
-        );
+        )
+        {
+            Lost =
+            [
+                .. WithoutNull(part.Lost ?? []).Select(lost => new LostInterval(Parse(lost.After), Parse(lost.UpTo))),
+            ],
+        };
 
     private static Keyspace Encode(KeyspaceDescriptor keyspace) =>
         new(
@@ -138,6 +155,8 @@ internal static partial class ManifestCodec
             IsPinned = regions.IsPinned,
         };
 
+    private static IReadOnlyList<T>? NullIfEmpty<T>(IReadOnlyList<T> items) => items.Count > 0 ? items : null;
+
     private static IReadOnlyList<T> WithoutNull<T>(IReadOnlyList<T> items) =>
         items.All(item => item is not null) ? items : throw new JsonException("null in a list");
 
@@ -154,7 +173,11 @@ internal static partial class ManifestCodec
         long NextRangeId,
         BackupLink? Since,
         Part[] Parts
-    );
+    )
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? LeftOut { get; init; }
+    }
 
     private sealed record Part(
         Keyspace Keyspace,
@@ -163,7 +186,13 @@ internal static partial class ManifestCodec
         bool IsIncremental,
         string HistoryFrom,
         BackupExtent Blocks
-    );
+    )
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<Interval>? Lost { get; init; }
+    }
+
+    private sealed record Interval(string After, string UpTo);
 
     private sealed record Keyspace(
         string Name,

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Grains.Backups;
@@ -19,13 +20,33 @@ internal sealed class BackupSteps(
     BackupManifest? previous
 )
 {
-    public IEnumerable<string> Keyspaces =>
+    /// <summary>The keyspaces that it saves.</summary>
+    public IEnumerable<string> Keyspaces => All.Except(request.LeaveOut, StringComparer.Ordinal);
+
+    private IEnumerable<string> All =>
         snapshot
             .KeyspaceRows.Where(row =>
                 row.State == KeyspaceState.Active
                 && (!row.Keyspace.IsSystem || SystemKeyspaces.IsBackedUp(row.Keyspace.Name))
             )
             .Select(row => row.Keyspace.Name);
+
+    /// <exception cref="GrainDbException">The request must not leave these keyspaces out.</exception>
+    public void CheckLeaveOut()
+    {
+        if (request.LeaveOut.FirstOrDefault(name => snapshot.FindKeyspace(name) is null) is { } unknown)
+            throw BackupFailures.Invalid($"leaveOut has '{unknown}', and there is no such keyspace");
+        if (!Keyspaces.Any())
+            throw BackupFailures.Invalid("leaveOut has all keyspaces, so there is nothing to save");
+        if (
+            request.LeaveOut.Contains(SystemKeyspaces.Sagas)
+            && Keyspaces.FirstOrDefault(SystemKeyspaces.HasSagas) is { } logs
+        )
+            throw BackupFailures.Invalid(
+                $"the sagas in '{logs}' cannot be restored without their definitions in '{SystemKeyspaces.Sagas}'; "
+                    + "leave out both or neither"
+            );
+    }
 
     public async Task RunAsync(JobRun run, BackupDirectory directory)
     {
@@ -38,7 +59,7 @@ internal sealed class BackupSteps(
             {
                 var parts = new List<BackupPart>();
                 foreach (var name in Keyspaces)
-                    parts.Add(await SaveAsync(run, writer, snapshot.FindKeyspace(name)!));
+                    parts.Add(await SaveOrExplainAsync(run, writer, name));
                 writer.Finish(
                     new(
                         id,
@@ -48,6 +69,9 @@ internal sealed class BackupSteps(
                         previous is null ? null : new(request.Since!, previous.Id),
                         parts
                     )
+                    {
+                        LeftOut = [.. All.Intersect(request.LeaveOut, StringComparer.Ordinal)],
+                    }
                 );
             }
 
@@ -62,9 +86,25 @@ internal sealed class BackupSteps(
         await run.FinishAsync(_ => []);
     }
 
+    private async Task<BackupPart> SaveOrExplainAsync(JobRun run, BackupWriter writer, string name)
+    {
+        try
+        {
+            return await SaveAsync(run, writer, snapshot.FindKeyspace(name)!);
+        }
+        catch (GrainDbException exception) when (exception.Failure.Code != ErrorCode.BackupConflict)
+        {
+            throw BackupFailures.Of(
+                exception.Failure.Code,
+                $"keyspace '{name}' cannot be read: {exception.Message}; "
+                    + "to save the others, name it in leaveOut (--leave-out)"
+            );
+        }
+    }
+
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
-        var incarnation = map.Ranges[0].Id.Value;
+        var incarnation = map.HistoryId;
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         if (
             hasHistory
@@ -90,7 +130,10 @@ internal sealed class BackupSteps(
                 isIncremental,
                 historyFrom,
                 writer.EndPart()
-            );
+            )
+            {
+                Lost = [.. map.Failovers.Select(failover => new LostInterval(failover.UpTo, failover.SwitchedAt))],
+            };
     }
 
     /// <returns>

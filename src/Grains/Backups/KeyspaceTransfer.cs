@@ -26,11 +26,17 @@ internal sealed class KeyspaceTransfer(
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Finds the same keyspace in a newer view, and not another one of its name.</summary>
+    /// <summary>Finds the same keyspace with the same history in a newer view.</summary>
     public static KeyspaceMap Find(MetaSnapshot snapshot, KeyspaceMap map) =>
-        snapshot.FindKeyspace(map.Keyspace.Name) is { IsGoing: false } found && found.Ranges[0].Id == map.Ranges[0].Id
-            ? found
-            : throw Deleted(map.Keyspace.Name);
+        snapshot.FindKeyspace(map.Keyspace.Name) switch
+        {
+            { IsGoing: false } found when found.HistoryId == map.HistoryId => found,
+            { IsGoing: false } found when found.Keyspace.CreatedAt == map.Keyspace.CreatedAt => throw BackupFailures.Of(
+                ErrorCode.BackupConflict,
+                $"keyspace '{map.Keyspace.Name}' was failed over by force meanwhile"
+            ),
+            _ => throw Deleted(map.Keyspace.Name),
+        };
 
     /// <summary>
     /// Whether enough replicas have restored states: a majority in every region, because a read at level local asks

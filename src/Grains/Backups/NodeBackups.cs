@@ -61,6 +61,7 @@ internal sealed class NodeBackups(
                 $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
             );
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
+        steps.CheckLeaveOut();
         var job = NewJob(BackupJobKind.Backup, name, at, steps.Keyspaces);
         return await runner
             .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, Directory))
@@ -137,6 +138,9 @@ internal sealed class NodeBackups(
                     parts.Sum(part => part.Blocks.Length),
                     [.. parts.Select(part => part.Keyspace.Name)]
                 )
+                {
+                    LeftOut = manifest.LeftOut,
+                }
             );
         }
 

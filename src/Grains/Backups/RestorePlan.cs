@@ -42,6 +42,8 @@ internal sealed record RestorePlan(
         var at = request.At.IsZero || request.At > newest ? newest : request.At;
         RefuseDeleted(request, chain, at);
         var keyspaces = Choose(request, Existing(request, SavedKeyspace.At(chain, at), at), at);
+        if (!request.At.IsZero)
+            RefuseLost(keyspaces, chain, at);
         if (
             keyspaces
                 .Select(saved => saved.Part)
@@ -92,6 +94,32 @@ internal sealed record RestorePlan(
         );
 
     /// <summary>
+    /// The backup that has a moment may be older than the failover that took this moment's writes back. So all
+    /// backups of the chain are asked.
+    /// </summary>
+    private static void RefuseLost(List<SavedKeyspace> keyspaces, IReadOnlyList<BackupFile> chain, Timestamp at)
+    {
+        var chosen = keyspaces.Select(saved => (saved.Part.Keyspace.Name, saved.Part.Keyspace.CreatedAt)).ToHashSet();
+        foreach (var part in chain.SelectMany(file => file.Manifest.Parts))
+        {
+            foreach (var (after, upTo) in part.Lost)
+            {
+                if (at <= after || at > upTo || !chosen.Contains((part.Keyspace.Name, part.Keyspace.CreatedAt)))
+                    continue;
+                var detail =
+                    $"a forced failover took the writes after {Show(after)} from keyspace '{part.Keyspace.Name}', "
+                    + $"so {Show(at)} is gone; the next moment that the backup has is {Show(upTo.Next)}";
+                throw new GrainDbException(
+                    Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with
+                    {
+                        GcThreshold = upTo.Next,
+                    }
+                );
+            }
+        }
+    }
+
+    /// <summary>
     /// No backup has the last changes of a keyspace that was deleted between two backups, or the time of its deletion.
     /// </summary>
     private static void RefuseDeleted(RestoreRequest request, IReadOnlyList<BackupFile> chain, Timestamp at)
@@ -99,7 +127,10 @@ internal sealed record RestorePlan(
         var next = chain.Last(file => file.Manifest.Timestamp >= at).Manifest;
         if (next.Timestamp == at || chain.FirstOrDefault(file => file.Manifest.Timestamp < at) is not { } previous)
             return;
-        var known = next.Parts.Where(part => part.Keyspace.CreatedAt <= at).Select(part => part.Keyspace.Name);
+        var known = next
+            .Parts.Where(part => part.Keyspace.CreatedAt <= at)
+            .Select(part => part.Keyspace.Name)
+            .Concat(next.LeftOut);
         if (
             previous
                 .Manifest.Parts.Select(part => part.Keyspace.Name)

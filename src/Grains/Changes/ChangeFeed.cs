@@ -87,7 +87,7 @@ internal sealed class ChangeFeed(
         CancellationToken cancellationToken
     )
     {
-        if (meta.Current?.FindActive(keyspace) is { } known && IncarnationOf(known) >= incarnation)
+        if (meta.Current?.FindActive(keyspace) is { } known && known.HistoryId >= incarnation)
             return known;
         try
         {
@@ -107,7 +107,7 @@ internal sealed class ChangeFeed(
     /// <returns>Why the feed cannot begin there; null if it can.</returns>
     private Failure? TryBegin(ChangeFeedQuery query, KeyspaceMap map, out FeedPosition begin)
     {
-        var incarnation = IncarnationOf(map);
+        var incarnation = map.HistoryId;
         var restored = map.Keyspace.RestoredTo.IsZero ? Timestamp.Zero : map.Keyspace.CreatedAt;
         clock.TryReceive(Timestamp.Later(restored, map.Keyspace.FailedOverAt));
         begin = query.From ?? new(clock.Now(), Delivered: 0, incarnation);
@@ -129,20 +129,12 @@ internal sealed class ChangeFeed(
     }
 
     /// <summary>
-    /// Identifies a keyspace among those that had the same name. Its first range works as an id: range ids are never
-    /// used again, and a split leaves the lower part its id. After a forced failover the timestamp of that is the id,
-    /// because the old home went on giving out positions.
-    /// </summary>
-    public static long IncarnationOf(KeyspaceMap map) =>
-        map.Failovers is [.., var last] ? (long)last.SwitchedAt.Value : map.Ranges[0].Id.Value;
-
-    /// <summary>
     /// Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost
     /// writes. Null if it can.
     /// </summary>
     public static Failure? WhyNotContinue(KeyspaceMap map, FeedPosition position)
     {
-        if (position.Incarnation == IncarnationOf(map))
+        if (position.Incarnation == map.HistoryId)
             return null;
         var later = map
             .Failovers.Where(failover =>

@@ -170,7 +170,7 @@ internal sealed class ChangeStream : IChangeStream
             }
             else
             {
-                _generation = NewGeneration(map, position with { Incarnation = ChangeFeed.IncarnationOf(map) });
+                _generation = NewGeneration(map, position with { Incarnation = map.HistoryId });
                 _generation.Start(generation.Ended);
             }
         }

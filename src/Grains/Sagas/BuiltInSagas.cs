@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
-using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
@@ -22,18 +21,20 @@ internal sealed class BuiltInSagas(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private readonly Channel<bool> _replaced = Channel.CreateBounded<bool>(1);
-    private RangeId? _firstRange;
+    private long? _history;
 
     protected override ILogger Logger => logger;
 
-    /// <summary>Stores the definitions again if a restore has replaced their keyspace. One caller at a time.</summary>
+    /// <summary>
+    /// Stores the definitions again if a restore or a forced failover may have lost them. One caller at a time.
+    /// </summary>
     public void Follow(MetaSnapshot snapshot)
     {
-        if (snapshot.FindActive(SystemKeyspaces.Sagas)?.Ranges[0].Id is not { } first)
+        if (snapshot.FindActive(SystemKeyspaces.Sagas)?.HistoryId is not { } history)
             return;
-        if (_firstRange is { } known && known != first)
+        if (_history is { } known && known != history)
             _replaced.Writer.TryWrite(true);
-        _firstRange = first;
+        _history = history;
     }
 
     protected override async Task RunAsync(CancellationToken stopping)

@@ -68,7 +68,11 @@ public sealed record BackupView(
     string? Since,
     long Bytes,
     IReadOnlyList<string> Keyspaces
-);
+)
+{
+    /// <summary>The keyspaces that its request has left out.</summary>
+    public IReadOnlyList<string> LeftOut { get; init; } = [];
+}
 
 /// <summary>The backups of a node, and the jobs of the cluster.</summary>
 /// <param name="Backups">The backups, the newest first. Only their manifests were checked.</param>

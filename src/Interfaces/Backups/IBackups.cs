@@ -7,7 +7,11 @@ namespace GrainDb.Interfaces.Backups;
 /// <param name="To">Name of the new backup; null for a name made of the present time.</param>
 /// <param name="History">Whether old versions are saved too.</param>
 /// <param name="Since">The backup that this one continues; null for a full one.</param>
-public sealed record BackupRequest(string? To, bool History = true, string? Since = null);
+public sealed record BackupRequest(string? To, bool History = true, string? Since = null)
+{
+    /// <summary>Keyspaces that are not saved, for example because a range of theirs is lost.</summary>
+    public IReadOnlyList<string> LeaveOut { get; init; } = [];
+}
 
 /// <summary>What to restore.</summary>
 /// <param name="From">Name of the backup.</param>

@@ -3,12 +3,15 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -150,6 +153,59 @@ public sealed class ForcedFailoverTests
         await cluster.HealAsync();
         await Task.WhenAll(cluster.Nodes.Where(node => node.Region == "eu").Select(node => cluster.RestartAsync(node)));
         await AssertListedAsync(cluster, us, operation, written.FindAll(write => write.Version > upTo));
+    }
+
+    [LongFact]
+    public async Task A_backup_after_a_failover_that_keeps_the_first_range_has_none_of_the_lost_writes()
+    {
+        using var directory = new TestDirectory();
+        await using var nodes = new BackupCluster(await StartAsync(nodes: 1, readers: "us"), new(), directory.Path);
+        var (cluster, us) = (nodes.Cluster, nodes.Cluster.Nodes[1]);
+        await JsonAsync(
+            us,
+            HttpMethod.Put,
+            "/v1/keyspaces/shop",
+            """{"regions":{"home":"us","rules":[{"prefix":"eu/","home":"eu","readers":["us"]}]}}"""
+        );
+        await cluster.UntilAsync(() => Task.FromResult(RangesOf(us, "shop")[1].Readers is [_]));
+        var kept = await cluster.PutAsync(1, "shop", "eu/ada", "100");
+        await UntilReadersHaveAsync(cluster, us, kept.Version);
+        var upTo = TimestampOf((await PreviewAsync(cluster, us)).GetProperty("acceptLossAfter").GetString()!);
+        var lost = await cluster.PutAsync(1, "shop", "eu/ada", "70");
+        await nodes.BackUpAsync(new("before"));
+
+        await ForceAsync(cluster, us, upTo);
+        await nodes.BackUpAsync(new("after", Since: "before"));
+
+        await nodes.RestoreAsync(new("after", Keyspace: "shop", As: "newest"));
+        await nodes.RestoreAsync(new("before", lost.Version, "shop", "older"));
+        Assert.Equal(kept.Version, (await cluster.GetAsync(1, "newest", "eu/ada")).Version);
+        Assert.Equal(lost.Version, (await cluster.GetAsync(1, "older", "eu/ada")).Version);
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
+            nodes.BeginAsync(new RestoreRequest("after", lost.Version, "shop", "never"))
+        );
+        Assert.Equal(ErrorCode.SnapshotTooOld, refusal.Failure.Code);
+    }
+
+    [LongFact]
+    public async Task A_backup_names_the_keyspace_of_a_lost_region_and_succeeds_without_those()
+    {
+        using var directory = new TestDirectory();
+        await using var nodes = new BackupCluster(await StartAsync(nodes: 1, readers: "us"), new(), directory.Path);
+        var (cluster, us) = (nodes.Cluster, nodes.Cluster.Nodes[1]);
+        var written = await TransferAsync(cluster.Nodes[0], 0);
+        await UntilReadersHaveAsync(cluster, us, written[0].Version);
+        await cluster.CutRegionAsync("eu");
+        var preview = await PreviewAsync(cluster, us);
+        await ForceAsync(cluster, us, TimestampOf(preview.GetProperty("acceptLossAfter").GetString()!));
+
+        var error = await nodes.ErrorOfAsync(await nodes.BeginAsync(new BackupRequest("all")));
+        await nodes.BackUpAsync(new("rest") { LeaveOut = ["cache", "default"] });
+
+        Assert.Matches("^keyspace 'cache' .* leaveOut", error);
+        var backup = Assert.Single((await nodes.Backups.ListAsync(Token)).Backups);
+        Assert.Equal(["cache", "default"], backup.LeftOut);
+        Assert.Contains("bank", backup.Keyspaces);
     }
 
     private static async Task<GrainDbCluster> StartAsync(int nodes, string readers)

@@ -224,7 +224,7 @@ public sealed class ForcedPlanTests
             [false, true, false, false],
             snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null)
         );
-        Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, ChangeFeed.IncarnationOf(shop))));
+        Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, shop.HistoryId)));
     }
 
     private static ReplicaDescriptor[] On(params string[] nodes) =>
