@@ -130,6 +130,7 @@ public sealed class Transaction
             "/v1/txn",
             body.WrittenMemory,
             "application/json",
+            options.Session,
             isInTransaction: true
         );
         return new(

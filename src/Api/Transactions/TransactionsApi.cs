@@ -31,6 +31,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             Bind(body) with
             {
                 Owner = Caller.Of(context)?.Key.Id,
+                Seen = request.Session,
             },
             request.Timeout,
             context.RequestAborted

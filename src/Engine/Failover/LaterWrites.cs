@@ -86,6 +86,19 @@ public static class LaterWrites
     }
 
     /// <summary>
+    /// Returns the commits after a timestamp that this range decided, and of which other ranges may have only intents.
+    /// </summary>
+    public static Resolution[] FindUnsettled(RangeReplica replica, Timestamp after)
+    {
+        ArgumentNullException.ThrowIfNull(replica);
+        lock (replica.Gate)
+        {
+            var later = replica.Transactions.Unsettled.ByAge.Where(commit => commit.Commit > after);
+            return [.. later.Select(commit => new Resolution(commit.Transaction, commit.Commit))];
+        }
+    }
+
+    /// <summary>
     /// Returns the committed parts of transactions that a range keeps while others are cut. It also returns lost parts:
     /// those that a replaced range has not confirmed to this anchor.
     /// </summary>

@@ -12,7 +12,12 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Blocked">The event to wait for without the gate; null if there is an answer.</param>
 internal readonly record struct Attempted<T>(ValueTask<T> Answer, Task? Blocked)
 {
+    /// <summary>Work that must begin without the gate, and end before the next attempt; null for none.</summary>
+    public Func<Task>? Then { get; private init; }
+
     public static Attempted<T> After(Task blocked) => new(default, blocked);
+
+    public static Attempted<T> After(Func<Task> work) => new(default, Task.CompletedTask) { Then = work };
 
     /// <summary>Returns an answer that is given once the log has committed what it depends on.</summary>
     public static Attempted<T> Once(

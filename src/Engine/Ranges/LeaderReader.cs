@@ -171,35 +171,32 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var limit = request.Limit is > 0 and < KeyLimits.MaxHistoryVersions
             ? request.Limit
             : KeyLimits.MaxHistoryVersions;
+        var upTo = request.Before.IsZero ? Timestamp.Max : request.Before.Previous;
+        var patience = leadership.Patience();
         var versions = new List<MvccVersion>();
         Timestamp threshold;
-        lock (_replica.Gate)
+        while (true)
         {
-            leadership.Requests.Count(request.Key);
-            if (leadership.WhyNotServed(request.Generation) is { } refused)
-                return HistoryResult.Failed(refused);
-            if (!_descriptor.Contains(request.Key.Span))
-                return HistoryResult.Failed(leadership.Moved());
-            threshold = _replica.Store.GcThreshold;
-            if (!request.Before.IsZero && request.Before <= threshold)
+            Task resolved;
+            lock (_replica.Gate)
             {
-                return HistoryResult.Failed(
-                    Failure.NotApplied(
-                        ErrorCode.SnapshotTooOld,
-                        $"the versions before {request.Before} have been removed"
-                    ) with
-                    {
-                        GcThreshold = threshold,
-                    }
-                );
+                leadership.Requests.Count(request.Key);
+                if (Check(request) is { } refused)
+                    return HistoryResult.Failed(refused);
+
+                // The intent's transaction may be acknowledged already.
+                if (FindIntent(request.Key, upTo) is not { } writer)
+                {
+                    threshold = _replica.Store.GcThreshold;
+                    _replica.Store.History(request.Key.Span, upTo, limit + 1, versions);
+                    break;
+                }
+
+                if (unfinished.WhyNotWaitFor(writer, patience, out resolved) is { } inTheWay)
+                    return HistoryResult.Failed(inTheWay);
             }
 
-            _replica.Store.History(
-                request.Key.Span,
-                request.Before.IsZero ? Timestamp.Max : request.Before.Previous,
-                limit + 1,
-                versions
-            );
+            await resolved;
         }
 
         var hasMore = HistoryPage.Cut(versions, limit);
@@ -477,6 +474,19 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         }
 
         return null;
+    }
+
+    private Failure? Check(RangeHistory request)
+    {
+        if (leadership.WhyNotServed(request.Generation) is { } refused)
+            return refused;
+        if (!_descriptor.Contains(request.Key.Span))
+            return leadership.Moved();
+        var threshold = _replica.Store.GcThreshold;
+        if (request.Before.IsZero || request.Before > threshold)
+            return null;
+        var removed = $"the versions before {request.Before} have been removed";
+        return Failure.NotApplied(ErrorCode.SnapshotTooOld, removed) with { GcThreshold = threshold };
     }
 
     private Failure? Check(RangeRefresh request)

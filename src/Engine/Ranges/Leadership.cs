@@ -176,7 +176,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
             if (attempted.Blocked is not { } blocked)
                 return await attempted.Answer;
-            await blocked;
+            await (attempted.Then?.Invoke() ?? blocked);
         }
     }
 

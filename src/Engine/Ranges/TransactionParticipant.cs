@@ -59,7 +59,8 @@ internal sealed class TransactionParticipant(
                 return new(PrepareResult.Failed(refused));
         }
 
-        return leadership.RunAsync(patience => Prepare(request, patience));
+        var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
+        return leadership.RunAsync(patience => Prepare(request, rule, patience));
     }
 
     /// <summary>See <see cref="IKeyRange.CommitAsync"/>.</summary>
@@ -73,7 +74,8 @@ internal sealed class TransactionParticipant(
                 return new(RangeCommitResult.Failed(refused));
         }
 
-        return leadership.RunAsync(patience => Commit(request, patience));
+        var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
+        return leadership.RunAsync(patience => Commit(request, rule, patience));
     }
 
     /// <summary>
@@ -157,7 +159,7 @@ internal sealed class TransactionParticipant(
         : work.ReadKeys is [var read, ..] ? read
         : default;
 
-    private Attempted<PrepareResult> Prepare(RangePrepare request, long patience)
+    private Attempted<PrepareResult> Prepare(RangePrepare request, WaitDie rule, long patience)
     {
         var work = request.Work;
         if (_ahead.FindPrepare(work.Transaction) is { } pending)
@@ -187,10 +189,8 @@ internal sealed class TransactionParticipant(
             );
         if (FindStamp(work.Idempotency, work.Transaction, patience) is { } stamp)
             return stamp.To(record => new PrepareResult { Repeated = record });
-        if (_conflicts.FindHolder(work) is { } holder)
-            return CheckWaitDie(work, patience) is { } died
-                ? PrepareResult.Failed(died)
-                : unfinished.WaitFor<PrepareResult>(holder, patience);
+        if (_conflicts.FindHolder(work) is not null)
+            return rule.Meet<PrepareResult>(patience);
         if ((WhyNotAbove(work) ?? _conflicts.FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
@@ -230,7 +230,7 @@ internal sealed class TransactionParticipant(
     /// Commits. If the transaction is prepared in other ranges, it follows the wait-die rule; otherwise it can wait for
     /// any transaction.
     /// </summary>
-    private Attempted<RangeCommitResult> Commit(RangeCommit request, long patience)
+    private Attempted<RangeCommitResult> Commit(RangeCommit request, WaitDie rule, long patience)
     {
         var work = request.Work;
         var holdsElsewhere = request.Others.Length > 0;
@@ -252,8 +252,8 @@ internal sealed class TransactionParticipant(
                 : RangeCommitResult.Failed(KeyspaceIsBeingDeleted);
         if (_conflicts.FindHolder(work) is { } holder)
         {
-            return holdsElsewhere && !TransactionFaults.AnchorWaits && CheckWaitDie(work, patience) is { } died
-                ? RangeCommitResult.Failed(died)
+            return holdsElsewhere && !TransactionFaults.AnchorWaits
+                ? rule.Meet<RangeCommitResult>(patience)
                 : unfinished.WaitFor<RangeCommitResult>(holder, patience);
         }
 
@@ -433,34 +433,6 @@ internal sealed class TransactionParticipant(
             Repeated = record,
             Transaction = request.Transaction,
         };
-    }
-
-    /// <summary>
-    /// Applies wait-die: among transactions that hold something, only older ones wait for younger ones. So there are no
-    /// deadlocks.
-    /// </summary>
-    private Failure? CheckWaitDie(TransactionWork work, long patience)
-    {
-        // A conflict would make the client try again at once.
-        if (
-            _conflicts
-                .Obstacles(work)
-                .Select(obstacle => unfinished.WhyCutOff(obstacle.Holder))
-                .FirstOrDefault(failure => failure is not null) is
-            { } cutOff
-        )
-            return cutOff;
-        if (
-            !leadership.IsOver(patience)
-            && !_conflicts.Obstacles(work).Any(obstacle => obstacle.Holder.Id < work.Transaction)
-        )
-            return null;
-        var keys = _conflicts.Obstacles(work).Select(obstacle => obstacle.Key);
-        return TransactionConflicts.Refuse(
-            ConflictReason.Undecided,
-            "an undecided transaction holds the same keys",
-            keys
-        );
     }
 
     /// <summary>

@@ -35,6 +35,17 @@ public interface ITransactionRecovery
     void Finish(Resolution resolution, RangeId[] others, RangeId anchor);
 
     /// <summary>
+    /// Asks the anchor of a prepared transaction for its decision, and sends a decision to the participants. Aborts
+    /// nothing. Called without a lock; never throws.
+    /// </summary>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="participants">All ranges of the transaction, with the anchor first.</param>
+    /// <param name="deadline">The transaction cannot be decided at a higher timestamp.</param>
+    /// <returns>True if the anchor has no decision; false if it has one or does not answer.</returns>
+    Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
+        Task.FromResult(true);
+
+    /// <summary>
     /// Returns the unreachable region without which an anchor cannot answer; null if there is none. Fast and
     /// non-blocking: called with the replica's gate.
     /// </summary>

@@ -58,11 +58,21 @@ public sealed class TransactionRecovery
                     new RangeDecide(transaction, deadline, Aborts: isOld, IsPrepared: true),
                     timeout
                 );
-        if (decision is not { Failure: null, Outcome: { } outcome })
-            return null;
-        var resolution = new Resolution(transaction, outcome);
-        _ = _resolutions.ResolveAsync(resolution, participants.Count == 1 ? participants : [.. participants.Skip(1)]);
-        return resolution;
+        return Spread(transaction, participants, decision);
+    }
+
+    /// <summary>See <see cref="ITransactionRecovery.IsUndecidedAsync"/>.</summary>
+    public async Task<bool> IsUndecidedAsync(
+        TransactionId transaction,
+        IReadOnlyList<RangeId> participants,
+        Timestamp deadline,
+        TimeSpan timeout
+    )
+    {
+        ArgumentNullException.ThrowIfNull(participants);
+        var request = new RangeDecide(transaction, deadline, Aborts: false, IsPrepared: true);
+        var decision = await _ranges.DecideAsync(participants[0], request, timeout);
+        return Spread(transaction, participants, decision) is null && decision.Failure is null;
     }
 
     /// <summary>Sends a commit to the other participants, and tells the anchor when all have confirmed it.</summary>
@@ -85,5 +95,15 @@ public sealed class TransactionRecovery
             return false;
         resolutions.Settle(resolution.Transaction, anchor);
         return true;
+    }
+
+    /// <summary>Sends the anchor's decision to the participants. Returns null if there is none.</summary>
+    private Resolution? Spread(TransactionId transaction, IReadOnlyList<RangeId> participants, RangeDecision decision)
+    {
+        if (decision is not { Failure: null, Outcome: { } outcome })
+            return null;
+        var resolution = new Resolution(transaction, outcome);
+        _ = _resolutions.ResolveAsync(resolution, participants.Count == 1 ? participants : [.. participants.Skip(1)]);
+        return resolution;
     }
 }

@@ -25,6 +25,8 @@ namespace GrainDb.Grains.Failover;
 ///          | 16 bytes SHA-256 of the key | u8 kind
 /// kind: 0 a version, as JSON; 1 its value; 2 an intent, as JSON; 3 its value. A version hides its intent.
 /// </code>
+/// The anchor of a transaction may be the only range that knows its commit. It stores the commit timestamp under
+/// <c>u8 0 | transaction</c>, and the intents of such a transaction are listed as versions.
 /// </summary>
 internal sealed class LostWriteStore(
     MetaCache meta,
@@ -73,6 +75,21 @@ internal sealed class LostWriteStore(
         return count;
     }
 
+    /// <summary>Stores commits durably that other ranges may not know.</summary>
+    /// <exception cref="GrainDbException">Some may not be stored.</exception>
+    public async Task AddCommitsAsync(FailoverRow failover, Resolution[] commits, CancellationToken cancellationToken)
+    {
+        foreach (var batch in commits.Chunk(MaxBatchRows))
+            await StoreAsync(failover, [.. batch.Select(RowOf)], cancellationToken);
+
+        static TransactWrite RowOf(Resolution commit) =>
+            new(
+                SystemKeyspaces.Lost,
+                Put(KeyOf(commit.Transaction), BigEndian(commit.CommitTimestamp.Value), contentType: ""),
+                Increment: null
+            );
+    }
+
     /// <inheritdoc cref="IFailover.ListLostAsync"/>
     public async Task<LostWritePage> ListAsync(
         string keyspace,
@@ -115,7 +132,7 @@ internal sealed class LostWriteStore(
         );
         var (found, hasMore) = await ScanAsync(query, limit, budget, cancellationToken);
         return new(
-            [.. found.Select(Decode)],
+            [.. await Task.WhenAll(found.Select(rows => DecideAsync(Decode(rows), budget, cancellationToken)))],
             hasMore ? found[^1][0].Key[prefix.Length..^1].ToArray() : null,
             [.. missing.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)]
         );
@@ -123,6 +140,16 @@ internal sealed class LostWriteStore(
 
     private static byte[] PrefixOf(KeyspaceDescriptor keyspace) =>
         [.. Encoding.UTF8.GetBytes(keyspace.Name), 0, .. BigEndian(keyspace.CreatedAt.Value)];
+
+    private static byte[] KeyOf(TransactionId transaction)
+    {
+        var key = new byte[1 + TransactionId.Bytes];
+        transaction.Write(key.AsSpan(1));
+        return key;
+    }
+
+    private static KeyWrite Put(byte[] key, ReadOnlyMemory<byte> value, string contentType) =>
+        new(key, WriteKind.Put, value, contentType, WriteCondition.None, Retention);
 
     private static byte[] BigEndian(ulong value)
     {
@@ -156,9 +183,6 @@ internal sealed class LostWriteStore(
             JsonSerializer.SerializeToUtf8Bytes(description, JsonSerializerOptions.Web),
             MetaRows.ContentType
         );
-
-        static KeyWrite Put(byte[] key, ReadOnlyMemory<byte> value, string contentType) =>
-            new(key, WriteKind.Put, value, contentType, WriteCondition.None, Retention);
     }
 
     private static LostWrite Decode(List<ScanItem> rows)
@@ -175,6 +199,20 @@ internal sealed class LostWriteStore(
             IsUndecided = kind == IntentKind,
             Failover = description.Failover,
         };
+    }
+
+    /// <summary>Turns an intent into a version if its anchor has stored the commit.</summary>
+    private async Task<LostWrite> DecideAsync(LostWrite write, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        if (!write.IsUndecided)
+            return write;
+        var key = KeyOf(write.Transaction);
+        var commit = await keys.ReadAsync(SystemKeyspaces.Lost, key, default, default, budget.Left, cancellationToken);
+        if (commit.Failure is { } failure)
+            throw new GrainDbException(failure);
+        if (!commit.Found)
+            return write;
+        return write with { Version = new(BinaryPrimitives.ReadUInt64BigEndian(commit.Value.Span)), IsUndecided = false };
     }
 
     /// <summary>Returns the rows of each write, and whether more writes follow.</summary>

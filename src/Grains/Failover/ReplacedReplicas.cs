@@ -101,6 +101,8 @@ internal sealed class ReplacedReplicas(
             var replica = await OpenAsync(range.Id, entry.Id);
             LaterWrites.ApplyWholeLog(replica);
             var failover = snapshot.FindFailover(succession.Failover);
+            var commits = LaterWrites.FindUnsettled(replica.Replica, failover.UpTo);
+            await lost.AddCommitsAsync(failover, commits, cancellationToken);
             var listed = await lost.AddAsync(
                 failover,
                 keyspace,

@@ -15,9 +15,13 @@ namespace GrainDb.Grains.Transactions;
 /// <param name="unreachableRegionOf">
 /// Called only after the node has started, because the catalog that it needs is read from leaders too.
 /// </param>
-internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf) : ITransactionRecovery
+/// <param name="recovery">Likewise.</param>
+internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf, Func<TransactionRecovery> recovery)
+    : ITransactionRecovery
 {
     private const int MaxWaiting = 10_000;
+
+    private static readonly TimeSpan AnchorTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<(TransactionId Transaction, bool IsCommitted), bool> _reported = new();
     private readonly Channel<Report> _waiting = Channel.CreateBounded<Report>(MaxWaiting);
@@ -54,6 +58,9 @@ internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf
                 resolution.CommitTimestamp
             )
         );
+
+    public Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
+        recovery().IsUndecidedAsync(transaction, participants, deadline, AnchorTimeout);
 
     public string? UnreachableRegionOf(RangeId anchor) => unreachableRegionOf(anchor);
 

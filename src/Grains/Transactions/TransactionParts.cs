@@ -53,8 +53,10 @@ internal static class TransactionParts
         services.AddSingleton<TransactionSearch>();
         services.AddSingleton<ITransactionStore, TransactionStore>();
         services.AddPart<TransactionRecoveries>();
-        services.AddSingleton(provider => new RecoveryReports(range =>
-            provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf(range)
+        services.AddSingleton<TransactionRecovery>();
+        services.AddSingleton(provider => new RecoveryReports(
+            range => provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf(range),
+            provider.GetRequiredService<TransactionRecovery>
         ));
         services.AddSingleton<ITransactionRecovery>(provider => provider.GetRequiredService<RecoveryReports>());
     }

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
@@ -13,19 +12,15 @@ namespace GrainDb.Grains.Transactions;
 /// </summary>
 internal sealed class TransactionRecoveries(
     RecoveryReports reports,
-    ITransactionRanges ranges,
-    IResolutions resolutions,
+    TransactionRecovery recovery,
     TransactionRegions regions,
     CoordinatorRoutes coordinators,
-    HybridLogicalClock clock,
     ILogger<TransactionRecoveries> logger
 ) : BackgroundLoop
 {
     private const int MaxAtOnce = 16;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-
-    private readonly TransactionRecovery _recovery = new(ranges, resolutions, clock);
 
     protected override ILogger Logger => logger;
 
@@ -62,7 +57,7 @@ internal sealed class TransactionRecoveries(
     {
         // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
         var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
-        var decision = await _recovery.RecoverAsync(
+        var decision = await recovery.RecoverAsync(
             report.Transaction,
             report.Participants,
             report.Deadline,
@@ -70,7 +65,7 @@ internal sealed class TransactionRecoveries(
             Patience
         );
         if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
-            decision = await _recovery.RecoverAsync(
+            decision = await recovery.RecoverAsync(
                 report.Transaction,
                 report.Participants,
                 report.Deadline,
@@ -92,7 +87,7 @@ internal sealed class TransactionRecoveries(
     private async Task FinishAsync(RecoveryReports.Report report)
     {
         if (
-            await _recovery.FinishAsync(
+            await recovery.FinishAsync(
                 new Resolution(report.Transaction, report.Commit),
                 report.Participants[1..],
                 report.Participants[0]

@@ -56,6 +56,7 @@ internal sealed class TransactionStore(
     {
         if (TransactionCoordinator.WhyNotBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
+        context.Clock.TryReceive(options.Seen);
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var late = Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time");

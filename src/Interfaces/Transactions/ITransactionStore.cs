@@ -58,6 +58,13 @@ public sealed record TransactionOptions(
     /// </summary>
     [Id(4)]
     public string? Owner { get; init; }
+
+    /// <summary>
+    /// The highest timestamp that the client's session has seen; zero for none. The snapshot begins above it, even if
+    /// the node's clock is behind.
+    /// </summary>
+    [Id(5)]
+    public Timestamp Seen { get; init; }
 }
 
 /// <summary>The result of beginning a transaction, or of keeping it alive.</summary>

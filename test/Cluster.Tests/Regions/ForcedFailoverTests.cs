@@ -133,10 +133,8 @@ public sealed class ForcedFailoverTests
         await UntilReadersHaveAsync(cluster, us, written[0].Version);
         await cluster.CutRegionAsync("eu");
         written.AddRange(await TransferAsync(eu, 1));
-        // Reads wait for the decision; without it a write is listed as undecided.
-        await AssertBalancesAsync(eu, written, Timestamp.Max);
-        foreach (var node in cluster.Nodes.Where(node => node.Region == "eu"))
-            await cluster.KillAsync(node);
+        written.AddRange(await CommitAtAnchorOnlyAsync(eu));
+        await Task.WhenAll(cluster.Nodes.Where(node => node.Region == "eu").Select(node => cluster.KillAsync(node)));
 
         var upTo = TimestampOf((await PreviewAsync(cluster, us)).GetProperty("acceptLossAfter").GetString()!);
         var source = cluster.Nodes.Single(node => node.Name == RangesOf(us, "bank")[0].Readers![0].Node);
@@ -292,6 +290,30 @@ public sealed class ForcedFailoverTests
             .TransactAsync(request, Hanging.Limit, Token);
         Assert.Null(result.Failure);
         return [new(from, result.CommitTimestamp, -number - 1), new(to, result.CommitTimestamp, number + 1)];
+    }
+
+    /// <summary>Commits over both ranges of the bank. Only recovery would tell the second one.</summary>
+    private static async Task<List<Write>> CommitAtAnchorOnlyAsync(ClusterNode node)
+    {
+        var ranges = node.Services.GetRequiredService<ITransactionRanges>();
+        var id = node.Services.GetRequiredService<CoordinatorContext>().NewId();
+        var (anchor, other) = (RangesOf(node, "bank")[0].Id, RangesOf(node, "bank")[1].Id);
+        TransactionWork Work(string account) =>
+            new()
+            {
+                Transaction = id,
+                ReadTimestamp = id.Began,
+                Deadline = TransactionDeadline.Of(id),
+                Generation = 1,
+                Writes = [new(Encoding.UTF8.GetBytes(account), WriteKind.Put, "7"u8.ToArray(), "", default, null)],
+            };
+        node.Services.GetRequiredService<RunningCommits>().Add(id); // else recovery may abort it
+        var prepared = await ranges.PrepareAsync(other, new RangePrepare(Work("zoe"), [anchor, other]), Hanging.Limit);
+        Assert.Null(prepared.Failure);
+        var request = new RangeCommit(Work("abe"), [other], prepared.PrepareTimestamp);
+        var commit = await ranges.CommitAsync(anchor, request, Hanging.Limit);
+        Assert.Null(commit.Failure);
+        return [new("abe", commit.CommitTimestamp, 7), new("zoe", commit.CommitTimestamp, 7)];
     }
 
     /// <summary>

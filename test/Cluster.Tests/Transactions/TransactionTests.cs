@@ -71,6 +71,49 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     }
 
     [Fact]
+    public async Task A_client_that_is_alone_finds_each_commit_in_the_histories_and_never_conflicts()
+    {
+        string[] keys = ["a", "k", "x"];
+        for (var round = 0; round < 10; round++)
+        {
+            await CommitAsync();
+            var version = await CommitAsync();
+            var histories = await Task.WhenAll(keys.Select(key => HistoryAsync(key).AsTask()));
+            Assert.All(histories, history => Assert.Equal(version, history.Versions[0].Version));
+        }
+
+        ValueTask<HistoryResult> HistoryAsync(string key) =>
+            _cluster
+                .Service<IKeyValueStore>(0)
+                .HistoryAsync(_client.Keyspace, Encoding.UTF8.GetBytes(key), GrainDbCluster.Timeout, default);
+
+        async Task<Timestamp> CommitAsync()
+        {
+            var transaction = await _client.BeginAsync(0);
+            foreach (var key in keys)
+                await _client.WriteAsync(0, transaction, key, "1");
+            var committed = await _client.CommitAsync(0, transaction);
+            Assert.Null(committed.Failure);
+            return committed.CommitTimestamp;
+        }
+    }
+
+    [Fact]
+    public async Task A_transaction_begins_above_what_its_session_has_seen()
+    {
+        var clock = _cluster.Service<Engine.Time.HybridLogicalClock>(0);
+        var seen = clock.Now().Add(clock.MaxOffset / 4);
+        var options = new TransactionOptions(null, ReadOnly: false, default, TransactionLimits.DefaultDuration)
+        {
+            Seen = seen,
+        };
+
+        var begun = await _cluster.Transactions(0).BeginAsync(options, GrainDbCluster.Timeout, CancellationToken.None);
+
+        Assert.True(begun.Id.Began > seen);
+    }
+
+    [Fact]
     public async Task Of_two_that_read_the_same_balance_the_second_conflicts_and_every_snapshot_stays_what_it_was()
     {
         await _client.PutAsync(0, "balance", "100");

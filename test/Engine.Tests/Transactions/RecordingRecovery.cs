@@ -19,6 +19,12 @@ internal sealed class RecordingRecovery : ITransactionRecovery
     public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) =>
         Finishing.Add((resolution, others, anchor));
 
+    /// <summary>What anchors answer when they are asked whether a transaction is undecided.</summary>
+    public Func<TransactionId, Task<bool>> Anchors { get; set; } = _ => Task.FromResult(true);
+
+    public Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
+        Anchors(transaction);
+
     /// <summary>The region that every anchor needs and that does not answer; null if all answer.</summary>
     public string? Unreachable { get; set; }
 

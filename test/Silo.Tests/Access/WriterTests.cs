@@ -20,8 +20,6 @@ public sealed class WriterTests(ClosedServer server)
             "POST /v1/transact",
             $"{{'writes':[{{'increment':{{{Here}}}}},{{'increment':{{{OtherRange}}}}}]}}"
         );
-        // Waits for the decision; until then the next commit would conflict.
-        await WriteAsync("GET /v1/kv/sorted/c/signed");
         var transaction = (string)(await WriteAsync("POST /v1/txn", "{}")).Json["id"]!;
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/a/signed");
         await WriteAsync($"DELETE /v1/txn/{transaction}/kv/sorted/c/signed");

@@ -164,6 +164,10 @@ internal sealed class NodeTransactions : ITransactionRecovery
         }
     }
 
+    /// <inheritdoc/>
+    public Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
+        _recovery.IsUndecidedAsync(transaction, participants, deadline, RecoveryPatience);
+
     private static Failure Lost(TransactionId id) =>
         Failure.NotApplied(
             ErrorCode.TransactionExpired,

@@ -1,0 +1,68 @@
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Ranges;
+
+/// <summary>
+/// Decides for one request whether its transaction, which may hold keys in other ranges, waits for the intents and
+/// locks that it meets here. It waits for younger transactions, and for decided ones, which wait for nobody. An older
+/// transaction that is undecided refuses it. So there are no deadlocks.
+/// <para>
+/// A commit is acknowledged before its ranges have the decision. So an older transaction that may have been
+/// acknowledged before this one began counts as undecided only after its anchor has said so.
+/// </para>
+/// </summary>
+internal sealed class WaitDie(
+    TransactionWork work,
+    Leadership leadership,
+    TransactionsAhead ahead,
+    TransactionConflicts conflicts,
+    UnfinishedTransactions unfinished
+)
+{
+    // The transaction that its anchor has called undecided since the request arrived. Written between two attempts.
+    private TransactionId _undecided;
+
+    /// <summary>Returns the refusal, or the event that the next attempt must wait for. Requires the gate.</summary>
+    public Attempted<T> Meet<T>(long patience)
+        where T : IFailable<T>
+    {
+        var obstacles = conflicts.Obstacles(work).ToList();
+        var holders = obstacles.Select(obstacle => obstacle.Holder).Distinct().ToList();
+
+        // A conflict would make the client try again at once.
+        if (holders.Select(unfinished.WhyCutOff).FirstOrDefault(failure => failure is not null) is { } cutOff)
+            return T.Failed(cutOff);
+        var older = holders.FindAll(holder => holder.Id < work.Transaction && ahead.FindResolve(holder.Id) is null);
+        if (leadership.IsOver(patience) || older.Exists(IsConcurrent))
+        {
+            return T.Failed(
+                TransactionConflicts.Refuse(
+                    ConflictReason.Undecided,
+                    "an undecided transaction holds the same keys",
+                    obstacles.Select(obstacle => obstacle.Key)
+                )
+            );
+        }
+
+        if (older is not [var doubtful, ..])
+            return unfinished.WaitFor<T>(holders[0], patience);
+        if (unfinished.WhyNotWaitFor(doubtful, patience, out var resolved) is { } refusal)
+            return T.Failed(refusal);
+        return Attempted<T>.After(() => AskAnchorAsync(doubtful, resolved));
+    }
+
+    /// <summary>Whether a transaction was certainly not acknowledged within this one's snapshot.</summary>
+    private bool IsConcurrent(PreparedTransaction holder) =>
+        holder.Id == _undecided || holder.Prepared > work.ReadTimestamp || ahead.FindPrepare(holder.Id) is not null;
+
+    private async Task AskAnchorAsync(PreparedTransaction holder, Task resolved)
+    {
+        var asking = leadership.Options.Recovery.IsUndecidedAsync(holder.Id, holder.Participants, holder.Deadline);
+        if (await Task.WhenAny(resolved, asking) == asking && await asking)
+            _undecided = holder.Id;
+        else
+            await resolved;
+    }
+}
